@@ -241,18 +241,6 @@ func (s *Session) reader(name string) host.Reader {
 	return nil
 }
 
-// compare compares what is wanted with what is there. It changes nothing.
-func (s *Session) compare(ctx context.Context) (plan.Plan, error) {
-	have, err := s.states(ctx)
-	if err != nil {
-		return plan.Plan{}, err
-	}
-	p, err := plan.Diff(s.Cluster.Name, s.wanted.Items, have)
-	p.Standing, p.UID = s.Standing(), s.state.UID
-	p.ByHand = s.byHand(p, nil)
-	return p, err
-}
-
 // Apply carries a plan of the lock's session out, looking again after each change.
 // It ends when the lock is lost.
 func (l *Lock) Apply(p plan.Plan, sink report.Sink) report.Report {
