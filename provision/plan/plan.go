@@ -60,9 +60,9 @@ type Item struct {
 	// Triggers are things this one reads when it starts: a change of one of
 	// them restarts it. They are needs as well.
 	Triggers []ID `json:"triggers,omitempty"`
-	// Tells are things this one tells of: a change of one of them changes this one,
+	// Reflects are things this one tells of: a change of one of them changes this one,
 	// although it may want the same as before. A condition is waited for again. They are needs as well.
-	Tells []ID `json:"tells,omitempty"`
+	Reflects []ID `json:"tells,omitempty"`
 	// Serial names what must not be disturbed in two places at once: updates
 	// and restarts of items with the same word happen one after the other, each
 	// seen to be well before the next, unless what is there serves nobody.
@@ -184,7 +184,7 @@ func compare(item Item, before State, changed map[ID]bool) Change {
 	default:
 		if t, ok := first(item.Triggers, changed); ok {
 			c.Action, c.Reason = Restart, "reads "+t.What()
-		} else if t, ok := first(item.Tells, changed); ok && item.Condition {
+		} else if t, ok := first(item.Reflects, changed); ok && item.Condition {
 			c.Action, c.Reason = Update, "after "+t.What()
 		} else if ok {
 			c.Action, c.Reason = Update, "tells of "+t.What()
@@ -283,7 +283,7 @@ func order(items []Item) ([]Item, error) {
 			return fmt.Errorf("plan: %s needs itself: %v", i.ID, append(path, i.ID))
 		}
 		mark[n], path = visiting, append(path, i.ID)
-		for _, ids := range [...][]ID{i.Needs, i.Triggers, i.Tells} {
+		for _, ids := range [...][]ID{i.Needs, i.Triggers, i.Reflects} {
 			for _, id := range ids {
 				need, ok := index[id]
 				if !ok {

@@ -67,7 +67,7 @@ func TestAChangedInputRestarts(t *testing.T) {
 // A condition that is met is waited for again after a change that it tells of, and only then.
 func TestAConditionAfterAChange(t *testing.T) {
 	unit, ready := NewID("h", "unit", "u"), NewID(ClusterHost, "ready", "nodes")
-	items := []Item{{ID: unit, Want: State{"active": "active"}}, {ID: ready, Tells: []ID{unit}, Want: State{"met": "yes"}, Condition: true}}
+	items := []Item{{ID: unit, Want: State{"active": "active"}}, {ID: ready, Reflects: []ID{unit}, Want: State{"met": "yes"}, Condition: true}}
 	for active, want := range map[string]string{"active": "no-op ", "failed": "update after unit:u"} {
 		p, err := Diff("c", items, map[ID]State{unit: {"active": active}, ready: {"met": "yes"}})
 		if err != nil {

@@ -118,7 +118,7 @@ func order(p plan.Plan) map[plan.ID][]plan.ID {
 	out := map[plan.ID][]plan.ID{}
 	for n, c := range p.Changes { // each after what it needs
 		index[c.ID] = n
-		for _, id := range slices.Concat(c.Needs, c.Triggers, c.Tells) {
+		for _, id := range slices.Concat(c.Needs, c.Triggers, c.Reflects) {
 			i := index[id]
 			before[n].Or(&before[n], &before[i])
 			if p.Changes[i].Action == plan.NoOp {

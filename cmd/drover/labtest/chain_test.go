@@ -20,7 +20,7 @@ func chain(p plan.Plan, spans map[plan.ID]span) []plan.ID {
 	needs := map[plan.ID][]plan.ID{}
 	var last plan.ID
 	for _, c := range p.Pending() {
-		needs[c.ID] = slices.Concat(c.Needs, c.Triggers, c.Tells)
+		needs[c.ID] = slices.Concat(c.Needs, c.Triggers, c.Reflects)
 		if _, done := spans[c.ID]; done && spans[c.ID].to >= spans[last].to {
 			last = c.ID
 		}

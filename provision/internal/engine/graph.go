@@ -29,7 +29,7 @@ func (r *run) connect(p plan.Plan) {
 	}
 	for _, c := range p.Changes {
 		needs, after := map[*node]bool{}, map[*node]bool{}
-		for _, id := range slices.Concat(c.Needs, c.Triggers, c.Tells) {
+		for _, id := range slices.Concat(c.Needs, c.Triggers, c.Reflects) {
 			if n := r.nodes[id]; n != nil {
 				needs[n] = true
 				continue

@@ -59,7 +59,7 @@ func (f Fact) Item() plan.Item {
 	}
 	want := f.content().state()
 	want["mode"], want["owner"] = modeText(0o644), ownerText("")
-	return plan.Item{ID: FactID(f.Host), Want: want, Tells: f.tells}
+	return plan.Item{ID: FactID(f.Host), Want: want, Reflects: f.tells}
 }
 
 // unread returns the items that no other item reads. Every change of the host also changes one of

@@ -66,7 +66,7 @@ func TestFactIsWhatIsWanted(t *testing.T) {
 	if d := cmp.Diff(f.Item().Want, have); d != "" || err != nil {
 		t.Errorf("%v, -want +seen:\n%s", err, d)
 	}
-	if d := cmp.Diff([]plan.ID{"n/file:/etc/a", "n/file:/etc/b"}, f.Item().Tells); d != "" {
+	if d := cmp.Diff([]plan.ID{"n/file:/etc/a", "n/file:/etc/b"}, f.Item().Reflects); d != "" {
 		t.Error(d)
 	}
 }

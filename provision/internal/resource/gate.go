@@ -35,7 +35,7 @@ func GateID(name string) plan.ID { return plan.NewID(plan.ClusterHost, "ready", 
 
 // Item returns the condition as met.
 func (g Gate) Item() plan.Item {
-	return plan.Item{ID: GateID(g.Name), Needs: g.Needs, Tells: g.Again, Want: plan.State{"met": "yes"}, Condition: true}
+	return plan.Item{ID: GateID(g.Name), Needs: g.Needs, Reflects: g.Again, Want: plan.State{"met": "yes"}, Condition: true}
 }
 
 // Scope is empty: a gate reads nothing on a host.

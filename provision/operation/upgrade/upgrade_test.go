@@ -93,7 +93,7 @@ func changes(t *testing.T, in operation.Input) (*operation.Proposal, map[plan.ID
 	before := map[plan.ID]map[plan.ID]bool{}
 	for _, c := range diff.Changes {
 		all := map[plan.ID]bool{}
-		for _, need := range slices.Concat(c.Needs, c.Triggers, c.Tells) {
+		for _, need := range slices.Concat(c.Needs, c.Triggers, c.Reflects) {
 			all[need] = true
 			for further := range before[need] {
 				all[further] = true
