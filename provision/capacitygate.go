@@ -77,7 +77,7 @@ func (s *Session) addsOnly(g gating) bool {
 
 func (s *Session) capacityOf(ctx context.Context, p plan.Plan, surveyed map[string]Facts) diag.Problems {
 	g := s.gating(p)
-	if s.state.Standing != identity.Existing || len(g.coming) == 0 && len(g.reshaped) == 0 && len(s.scope.Leaving) == 0 {
+	if s.state.Phase != identity.Existing || len(g.coming) == 0 && len(g.reshaped) == 0 && len(s.scope.Leaving) == 0 {
 		return s.gate(g, surveyed, nil)
 	}
 	load, err := s.state.API.Load, s.state.API.LoadErr
@@ -93,7 +93,7 @@ func (s *Session) capacityOf(ctx context.Context, p plan.Plan, surveyed map[stri
 // gate judges by what runs; nil where that is not known.
 func (s *Session) gate(g gating, surveyed map[string]Facts, load *kube.Load) diag.Problems {
 	in := s.capacityInputs(g.after, surveyed)
-	exists := s.state.Standing == identity.Existing
+	exists := s.state.Phase == identity.Existing
 	var former map[string]capacity.HostFacts
 	var warnings []string
 	if load != nil {
@@ -159,7 +159,7 @@ func (s *Session) bears(c CapacityCheck, g gating) bool {
 	if len(s.scope.Leaving) > 0 && (s.scope.WithoutRoom || slices.Contains(ofMasters, c.ID)) {
 		return true
 	}
-	if s.state.Standing != identity.Existing {
+	if s.state.Phase != identity.Existing {
 		return false
 	}
 	_, ofHost := s.Cluster.Host(c.Subject)

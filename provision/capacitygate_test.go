@@ -47,12 +47,12 @@ func gated(nodes, members int, change func(*inventory.Cluster), o operation.Oper
 		o = apply.Operation{}
 	}
 	s := NewClient(c, Options{}).session(o)
-	s.state.Standing = identity.New
+	s.state.Phase = identity.New
 	seen := map[string]Facts{}
 	s.state.Probes = map[string]facts.Snapshot{}
 	for i, name := range names {
 		if i < members {
-			s.state.Standing = identity.Existing
+			s.state.Phase = identity.Existing
 			s.state.Members = append(s.state.Members, cluster.Member{Name: name})
 		}
 		s.state.Probes[name] = facts.Snapshot{CPUs: 4, Memory: 16 << 30}

@@ -61,7 +61,7 @@ func (s *Session) states(ctx context.Context) (map[plan.ID]plan.State, error) {
 				if _, object := s.wanted.Resources[i].(resource.Object); errs[i] != nil && !object {
 					return fmt.Errorf("looking at %s: %w", items[i].ID, errs[i])
 				}
-				if errs[i] != nil || states[i].IsUnknown() && s.state.Standing == identity.Existing {
+				if errs[i] != nil || states[i].IsUnknown() && s.state.Phase == identity.Existing {
 					states[i] = plan.Unseen()
 				}
 			}

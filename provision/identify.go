@@ -53,7 +53,7 @@ func (s *Session) requireAPI() error {
 	switch {
 	case !s.scope.Partial(s.Cluster) && len(s.scope.Leaving) == 0, s.Resets():
 		return nil
-	case s.state.Standing != identity.Existing:
+	case s.state.Phase != identity.Existing:
 		return errors.New("there is no cluster yet: `drover apply` makes it")
 	case s.state.API.Err != nil: // it was warned why
 		return fmt.Errorf("nothing is done to nodes while the cluster's API cannot be asked: %w", cluster.ErrNoCluster)

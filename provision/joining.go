@@ -84,13 +84,13 @@ func (s *Session) meetJoiners() error {
 		}
 		s.joining = append(s.joining, one)
 	}
-	s.strays = identity.Strays(s.Cluster, members)
+	s.strays = identity.StaleLearners(s.Cluster, members)
 	return nil
 }
 
 // unproven are the empty masters on which this run would begin something.
 func (s *Session) unproven() []string {
-	return slices.DeleteFunc(identity.Unproven(s.remaining(), s.state.Probes), func(name string) bool {
+	return slices.DeleteFunc(identity.EmptyMasters(s.remaining(), s.state.Probes), func(name string) bool {
 		return !s.scope.Targets[name] || isRefused(s.Refusals, name)
 	})
 }

@@ -17,10 +17,10 @@ func (s *Session) warnOfKeys() {
 // keys reads the cluster's keys, for a run that signs something. Looking goes without.
 func (s *Session) keys(ctx context.Context) error {
 	b := s.access.Bundle
-	if s.state.Keeper == "" || b.HasKeys() || !s.scope.Changes() {
+	if s.state.CAHolder == "" || b.HasKeys() || !s.scope.Changes() {
 		return nil
 	}
-	master, err := s.fleet.SecretsReader(ctx, s.state.Keeper)
+	master, err := s.fleet.SecretsReader(ctx, s.state.CAHolder)
 	if err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (s *Session) keys(ctx context.Context) error {
 		return err
 	}
 	if read.UID() != s.state.UID {
-		return fmt.Errorf("%s has the keys of another cluster than a moment ago", s.state.Keeper)
+		return fmt.Errorf("%s has the keys of another cluster than a moment ago", s.state.CAHolder)
 	}
 	*b = *read
 	return nil

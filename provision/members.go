@@ -18,7 +18,7 @@ import (
 // that took a member's name are refused.
 func (s *Session) meet() error {
 	state := s.state
-	if state.Standing != identity.Existing {
+	if state.Phase != identity.Existing {
 		return s.nothingToReplace()
 	}
 	if err := s.newcomersAway(); err != nil {
@@ -96,5 +96,5 @@ func keep(c *inventory.Cluster, members []cluster.Member, seen map[string]facts.
 			}
 		}
 	}
-	return desired.Kept{Members: identity.Unnamed(c, members), Unknown: unknown}
+	return desired.Kept{Members: identity.Unlisted(c, members), Unknown: unknown}
 }

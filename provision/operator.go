@@ -78,7 +78,7 @@ func (s *Session) findKeeper(ctx context.Context) (string, error) {
 		if err != nil {
 			return err
 		}
-		if v, err := identity.Of(s.Cluster, map[string]facts.Snapshot{h.Name(): snap}); err == nil && v.Standing == identity.Existing {
+		if v, err := identity.Of(s.Cluster, map[string]facts.Snapshot{h.Name(): snap}); err == nil && v.Phase == identity.Existing {
 			time.AfterFunc(othersLimit, enough)
 		}
 		mu.Lock()
@@ -112,10 +112,10 @@ func (s *Session) judgeMasters(ctx context.Context, seen map[string]facts.Snapsh
 			strings.Join(unasked.Masters, ", ")))
 	case err != nil:
 		return "", s.withAway(err)
-	case found.Standing != identity.Existing:
+	case found.Phase != identity.Existing:
 		return "", fmt.Errorf("there is no cluster %q yet: `drover apply` makes it", s.Cluster.Name)
 	}
-	return found.Keeper, nil
+	return found.CAHolder, nil
 }
 
 // serving is the first master whose API server is ready, or else, with a warning, the first

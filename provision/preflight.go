@@ -135,8 +135,8 @@ func (s *Session) preflight(ctx context.Context, p plan.Plan) (diag.Problems, er
 	if err != nil {
 		return nil, err
 	}
-	if len(seen) > 0 && s.state.Keeper != "" { // it will have to tell the keys
-		if _, err := s.fleet.SecretsReader(ctx, s.state.Keeper); err != nil {
+	if len(seen) > 0 && s.state.CAHolder != "" { // it will have to tell the keys
+		if _, err := s.fleet.SecretsReader(ctx, s.state.CAHolder); err != nil {
 			return nil, err
 		}
 	}
@@ -194,11 +194,11 @@ func (s *Session) others(judged map[string]Facts) map[string]preflight.Identity 
 // held are the authorities that the run signs with, once there are any.
 func (s *Session) held() map[string][]pki.Description {
 	held := map[string][]pki.Description{}
-	if s.state.Keeper == "" {
+	if s.state.CAHolder == "" {
 		return held
 	}
 	for _, ca := range pki.CAs() {
-		held[s.state.Keeper] = append(held[s.state.Keeper], s.access.Bundle.Authority(ca.Name).Describe())
+		held[s.state.CAHolder] = append(held[s.state.CAHolder], s.access.Bundle.Authority(ca.Name).Describe())
 	}
 	return held
 }

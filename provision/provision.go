@@ -311,7 +311,7 @@ func (c *Client) Close() {
 }
 
 // Standing tells whether the cluster is "new", "beginning" or "existing".
-func (s *Session) Standing() string { return string(s.state.Standing) }
+func (s *Session) Standing() string { return string(s.state.Phase) }
 
 func (o Options) filled() Options {
 	if o.PerHost == 0 {

@@ -185,9 +185,9 @@ func (s *Session) explain(ctx context.Context, hosts []HostStatus) {
 
 func (s *Session) nodeStates() (map[string]kube.NodeState, error) {
 	switch api := s.state.API; {
-	case s.state.Standing == "":
+	case s.state.Phase == "":
 		return nil, errNoKeys
-	case s.state.Standing != identity.Existing:
+	case s.state.Phase != identity.Existing:
 		return nil, cluster.ErrNoCluster
 	case api.Err != nil || api.NodesErr != nil:
 		return nil, cmp.Or(api.Err, api.NodesErr)
@@ -292,7 +292,7 @@ func (s *Session) expiry(name string, d pki.Description) Expiry {
 
 func (s *Session) authorities() []Expiry {
 	out := []Expiry{}
-	if s.state.Keeper == "" {
+	if s.state.CAHolder == "" {
 		return out
 	}
 	for _, ca := range pki.CAs() {
@@ -330,7 +330,7 @@ func (s *Session) etcdStatus(ctx context.Context) EtcdStatus {
 // anyway is a way to a cluster that exists even where its API did not answer: etcd
 // may, and why the API does not is worth telling.
 func (s *Session) anyway() (access *cluster.Access, done func()) {
-	if s.state.Standing != identity.Existing || s.access.Exists() {
+	if s.state.Phase != identity.Existing || s.access.Exists() {
 		return s.access, func() {}
 	}
 	access = s.way(s.access.Bundle)
@@ -339,7 +339,7 @@ func (s *Session) anyway() (access *cluster.Access, done func()) {
 }
 
 func (s *Session) askEtcd(ctx context.Context) (etcd.Status, error) {
-	if s.state.Standing == "" {
+	if s.state.Phase == "" {
 		return etcd.Status{}, errNoKeys
 	}
 	access, done := s.anyway()
@@ -362,7 +362,7 @@ func (s *Session) differences(ctx context.Context) Differences {
 	p.Changes = slices.DeleteFunc(p.Changes, refused)
 	out.Things = len(p.Changes)
 	for _, c := range p.Pending() {
-		if c.Before.IsUnknown() && s.state.Keeper != "" {
+		if c.Before.IsUnknown() && s.state.CAHolder != "" {
 			out.Unseen++
 			continue
 		}

@@ -54,7 +54,7 @@ func (s *Session) leave(ctx context.Context, p plan.Plan, r report.Report) []str
 // warnOfExcluded tells of nodes that a removal has left out of service, as long as nobody
 // has said what is to become of them. Those that the run removes need no word.
 func (s *Session) warnOfExcluded() {
-	if s.state.Standing != identity.Existing {
+	if s.state.Phase != identity.Existing {
 		return
 	}
 	partial := s.scope.Partial(s.Cluster)

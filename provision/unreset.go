@@ -43,7 +43,7 @@ func (s *Session) went(o Outcome, wiped []string) []history.Machine {
 // warnOfUnreset tells of machines that had the name of one that joins, and have their
 // disks still. Where nobody joins, nobody is asked.
 func (s *Session) warnOfUnreset() {
-	if s.state.Standing != identity.Existing {
+	if s.state.Phase != identity.Existing {
 		return
 	}
 	joins := slices.DeleteFunc(s.Cluster.Hosts(), func(h inventory.Host) bool {

@@ -67,8 +67,8 @@ func (s *Session) isAsAssumed() bool {
 // inputs are what everything wanted is computed from.
 func (s *Session) inputs(bundle *trust.Bundle, away map[string]error) desired.Inputs {
 	in := desired.Inputs{
-		Cluster: s.remaining(), Bundle: bundle, Kept: s.kept, Joining: s.joining, Strays: s.strays, Now: s.options.Now,
-		NewCluster: func() bool { return s.state.Standing != identity.Existing },
+		Cluster: s.remaining(), Bundle: bundle, Kept: s.kept, Joining: s.joining, StaleLearners: s.strays, Now: s.options.Now,
+		NewCluster: func() bool { return s.state.Phase != identity.Existing },
 		Away:       func(name string) bool { return away[name] != nil }, Rendered: &s.rendered, Verify: s.options.Verify, Run: s.runID,
 	}
 	if away != nil { // hosts were looked at

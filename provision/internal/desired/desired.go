@@ -37,9 +37,9 @@ type Inputs struct {
 	Kept       Kept
 	// Joining are the masters that join an existing etcd cluster, in order.
 	Joining []Joiner
-	// Strays are learners that never started and never will. They are removed before a master
+	// StaleLearners are learners that never started and never will. They are removed before a master
 	// joins.
-	Strays []etcd.Member
+	StaleLearners []etcd.Member
 	// Away reports whether a host cannot be reached. Such a host has no resources of its own.
 	Away func(name string) bool
 	Now  func() time.Time

@@ -74,7 +74,7 @@ func (b *builder) joinEtcd(h inventory.Host, j *Joiner, ready []plan.ID) {
 		first = b.add(former.Gone(first)).ID
 	}
 	if j.Name == b.Joining[0].Name {
-		for _, m := range b.Strays {
+		for _, m := range b.StaleLearners {
 			first = b.add(removeStaleLearner(m, first)).ID
 		}
 	}

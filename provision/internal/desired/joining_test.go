@@ -120,7 +120,7 @@ func TestTheFormerMachineGoesFirst(t *testing.T) {
 // Learners that never started are removed once, before the first master joins.
 func TestStraysGoFirst(t *testing.T) {
 	n := planNeeds(t, Inputs{Joining: []Joiner{{Name: "kube-master-2"}, {Name: "kube-master-3"}},
-		Strays: []etcd.Member{{ID: 0xab, Learner: true, PeerURLs: []string{"https://10.90.0.99:2380"}}}})
+		StaleLearners: []etcd.Member{{ID: 0xab, Learner: true, PeerURLs: []string{"https://10.90.0.99:2380"}}}})
 	const stray = "cluster/etcd-member:10.90.0.99 00000000000000ab"
 	n.has(t, stray, "cluster/etcd-snapshot:before kube-master-2", true)
 	n.has(t, "cluster/etcd-learner:kube-master-2", stray, true)

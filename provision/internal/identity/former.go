@@ -10,8 +10,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/membership"
 )
 
-// Namesake is what the cluster has under a kube-node's name.
-type Namesake struct {
+// PreviousMachine is what the cluster has under a kube-node's name.
+type PreviousMachine struct {
 	Node    bool       // there is a Node
 	Address netip.Addr // that its kubelet has told; invalid before it has
 	// Left says that the Node is gone, and things of it are not.
@@ -21,7 +21,7 @@ type Namesake struct {
 // Former reports whether what the cluster has under a kube-node's name is of another
 // machine than the one that the inventory has there, which is to take its place. Nothing
 // of what a machine was before is used again, so that one has to be empty.
-func Former(h inventory.Host, snap facts.Snapshot, have Namesake) (bool, *diag.Problem) {
+func Former(h inventory.Host, snap facts.Snapshot, have PreviousMachine) (bool, *diag.Problem) {
 	_, noted := snap.Texts[membership.Path]
 	_, joined := snap.Files[KubeletCert]
 	spoken := have.Node && have.Address.IsValid()

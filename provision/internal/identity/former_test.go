@@ -14,20 +14,20 @@ func TestWhoTakesAKubeNodesPlace(t *testing.T) {
 	h := inventory.Host{Name: "n2", Address: here}
 	for name, test := range map[string]struct {
 		machine       facts.Snapshot
-		have          Namesake
+		have          PreviousMachine
 		former, empty bool // empty: it is refused for not being so
 	}{
-		"an empty machine at the address there was":     {machine(), Namesake{Node: true, Address: here}, true, false},
-		"an empty machine at another":                   {machine(), Namesake{Node: true, Address: elsewhere}, true, false},
-		"the member":                                    {machine("note", "kubelet"), Namesake{Node: true, Address: here}, false, false},
-		"the member, which moved":                       {machine("note", "kubelet"), Namesake{Node: true, Address: elsewhere}, false, false},
-		"one that was let in and has yet to be noted":   {machine("kubelet"), Namesake{Node: true, Address: here}, false, false},
-		"one that was let in and has yet to speak":      {machine("kubelet"), Namesake{Node: true}, false, false},
-		"one for which there is a Node already":         {machine(), Namesake{Node: true}, false, false},
-		"one of which the cluster knows nothing":        {machine(), Namesake{}, false, false},
-		"one whose predecessor is gone but for a rest":  {machine(), Namesake{Left: true}, true, false},
-		"one with another's credentials":                {machine("kubelet"), Namesake{Node: true, Address: elsewhere}, false, true},
-		"one with credentials, and a rest of the other": {machine("kubelet"), Namesake{Left: true}, false, true},
+		"an empty machine at the address there was":     {machine(), PreviousMachine{Node: true, Address: here}, true, false},
+		"an empty machine at another":                   {machine(), PreviousMachine{Node: true, Address: elsewhere}, true, false},
+		"the member":                                    {machine("note", "kubelet"), PreviousMachine{Node: true, Address: here}, false, false},
+		"the member, which moved":                       {machine("note", "kubelet"), PreviousMachine{Node: true, Address: elsewhere}, false, false},
+		"one that was let in and has yet to be noted":   {machine("kubelet"), PreviousMachine{Node: true, Address: here}, false, false},
+		"one that was let in and has yet to speak":      {machine("kubelet"), PreviousMachine{Node: true}, false, false},
+		"one for which there is a Node already":         {machine(), PreviousMachine{Node: true}, false, false},
+		"one of which the cluster knows nothing":        {machine(), PreviousMachine{}, false, false},
+		"one whose predecessor is gone but for a rest":  {machine(), PreviousMachine{Left: true}, true, false},
+		"one with another's credentials":                {machine("kubelet"), PreviousMachine{Node: true, Address: elsewhere}, false, true},
+		"one with credentials, and a rest of the other": {machine("kubelet"), PreviousMachine{Left: true}, false, true},
 	} {
 		former, problem := Former(h, test.machine, test.have)
 		if former != test.former || (problem != nil) != test.empty {

@@ -14,21 +14,21 @@ import (
 	"github.com/droverctl/drover/provision/internal/trust"
 )
 
-// Standing is how far a cluster is.
-type Standing string
+// Phase is how far a cluster is.
+type Phase string
 
 // The standings.
 const (
-	New       Standing = "new"       // nothing of it is there
-	Beginning Standing = "beginning" // an earlier run began it and did not get to the end
-	Existing  Standing = "existing"
+	New       Phase = "new"       // nothing of it is there
+	Beginning Phase = "beginning" // an earlier run began it and did not get to the end
+	Existing  Phase = "existing"
 )
 
-// Verdict is what the hosts are.
-type Verdict struct {
-	Standing Standing
-	// Keeper is a master that holds the whole trust bundle; empty for New.
-	Keeper string
+// Result is what the hosts are.
+type Result struct {
+	Phase Phase
+	// CAHolder is a master that holds the whole trust bundle; empty for New.
+	CAHolder string
 }
 
 // Scope is what has to be looked at on every host. Who holds the fleet's lock comes
@@ -52,38 +52,38 @@ func (e *UnreachedMastersError) Error() string {
 
 // Of decides. seen are the hosts that were reached; every problem means that
 // nothing may be touched.
-func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Verdict, error) {
+func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
 	notes, problems := readNotes(c, seen)
 	if problems.HasErrors() {
-		return Verdict{}, problems.Err()
+		return Result{}, problems.Err()
 	}
 	v, all := look(c, seen, notes), func(names []string) string { return strings.Join(names, ", ") }
 	switch {
 	case v.noted && v.keeper == "":
-		return Verdict{}, fmt.Errorf("the cluster exists, but no master that was reached holds all of its keys (%s): %s: restore what is missing from a backup of that master", manifests.PKIDir, strings.Join(v.broken, "; "))
+		return Result{}, fmt.Errorf("the cluster exists, but no master that was reached holds all of its keys (%s): %s: restore what is missing from a backup of that master", manifests.PKIDir, strings.Join(v.broken, "; "))
 	case v.noted:
-		return Verdict{Existing, v.keeper}, nil
+		return Result{Existing, v.keeper}, nil
 	case len(notes) > 0 && len(v.unreached) > 0:
-		return Verdict{}, fmt.Errorf("the cluster %q exists, as %s tells, but its masters cannot be asked: %s could not be reached",
+		return Result{}, fmt.Errorf("the cluster %q exists, as %s tells, but its masters cannot be asked: %s could not be reached",
 			c.Name, slices.Sorted(maps.Keys(notes))[0], all(v.unreached))
 	case len(notes) > 0:
-		return Verdict{}, fmt.Errorf("%s belong to a cluster %q, but no master named here does: is the list of masters right? "+
+		return Result{}, fmt.Errorf("%s belong to a cluster %q, but no master named here does: is the list of masters right? "+
 			"If they lost their disks, see `drover help recovery`",
 			all(slices.Sorted(maps.Keys(notes))), c.Name)
 	case len(v.strange) > 0:
-		return Verdict{}, fmt.Errorf("%s: %s holds the data of an etcd that drover did not make: is it the machine you mean? If the data can go, remove the directory", all(v.strange), manifests.EtcdDataDir)
+		return Result{}, fmt.Errorf("%s: %s holds the data of an etcd that drover did not make: is it the machine you mean? If the data can go, remove the directory", all(v.strange), manifests.EtcdDataDir)
 	case len(v.unreached) > 0:
-		return Verdict{}, &UnreachedMastersError{v.unreached}
+		return Result{}, &UnreachedMastersError{v.unreached}
 	case len(v.begun) > 0 && v.keeper == "":
-		return Verdict{}, fmt.Errorf("a cluster was begun on %s, but no master holds all of its keys: run `drover reset %s` and begin again",
+		return Result{}, fmt.Errorf("a cluster was begun on %s, but no master holds all of its keys: run `drover reset %s` and begin again",
 			all(v.begun), strings.Join(v.begun, " "))
 	case len(v.others) > 0:
-		return Verdict{}, fmt.Errorf("a cluster was begun on %s, but not with the keys that %s holds: run `drover reset %s` and begin again",
+		return Result{}, fmt.Errorf("a cluster was begun on %s, but not with the keys that %s holds: run `drover reset %s` and begin again",
 			all(v.others), v.keeper, strings.Join(v.others, " "))
 	case v.keeper != "":
-		return Verdict{Beginning, v.keeper}, nil
+		return Result{Beginning, v.keeper}, nil
 	}
 	// Parts of bundles may lie about. No etcd began with them, so nothing depends on
 	// them: they are written over.
-	return Verdict{Standing: New}, nil
+	return Result{Phase: New}, nil
 }

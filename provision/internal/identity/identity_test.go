@@ -86,24 +86,24 @@ func TestOneClusterNeverTwo(t *testing.T) {
 		name    string
 		masters [3]host
 		node    host
-		want    Verdict
+		want    Result
 		err     string
 	}{
-		{name: "bare machines", want: Verdict{Standing: New}},
-		{name: "a finished cluster", masters: [3]host{member, member, member}, node: host{note: "A"}, want: Verdict{Existing, "m1"}},
-		{name: "a finished cluster of an older form", masters: [3]host{unsealed, unsealed, unsealed}, node: host{note: "A"}, want: Verdict{Existing, "m1"}},
-		{name: "a dead master of a finished cluster", masters: [3]host{{away: true}, member, member}, want: Verdict{Existing, "m2"}},
-		{name: "a key of a member lost", masters: [3]host{{keys: "A", data: true, note: "A", without: sa}, member, member}, want: Verdict{Existing, "m2"}},
-		{name: "a key of a member changed", masters: [3]host{{keys: "A", data: true, note: "A", strangers: sa}, member, member}, want: Verdict{Existing, "m2"}},
-		{name: "a member with keys of another", masters: [3]host{{keys: "B", data: true, note: "A"}, member, member}, want: Verdict{Existing, "m2"}},
-		{name: "a member with another's keys among its own", masters: [3]host{{parts: "BA", data: true, note: "A"}, member, member}, want: Verdict{Existing, "m2"}},
-		{name: "killed after the first keys", masters: [3]host{{keys: "A"}, {}, {}}, want: Verdict{Beginning, "m1"}},
-		{name: "killed half-way through the first keys", masters: [3]host{{}, {parts: "A", without: sa}, {}}, want: Verdict{Standing: New}},
-		{name: "killed before the seal", masters: [3]host{{parts: "A"}, {parts: "A"}, {parts: "A"}}, want: Verdict{Standing: New}},
-		{name: "killed twice half-way: parts of two bundles make none", masters: [3]host{{parts: "AB"}, {parts: "BA"}, {}}, want: Verdict{Standing: New}},
-		{name: "killed half-way, and then after a whole one", masters: [3]host{{parts: "AB"}, {keys: "B"}, {}}, want: Verdict{Beginning, "m2"}},
-		{name: "killed with one member started", masters: [3]host{begun, {keys: "A"}, {}}, want: Verdict{Beginning, "m1"}},
-		{name: "killed with one member noted", masters: [3]host{begun, member, begun}, want: Verdict{Existing, "m1"}},
+		{name: "bare machines", want: Result{Phase: New}},
+		{name: "a finished cluster", masters: [3]host{member, member, member}, node: host{note: "A"}, want: Result{Existing, "m1"}},
+		{name: "a finished cluster of an older form", masters: [3]host{unsealed, unsealed, unsealed}, node: host{note: "A"}, want: Result{Existing, "m1"}},
+		{name: "a dead master of a finished cluster", masters: [3]host{{away: true}, member, member}, want: Result{Existing, "m2"}},
+		{name: "a key of a member lost", masters: [3]host{{keys: "A", data: true, note: "A", without: sa}, member, member}, want: Result{Existing, "m2"}},
+		{name: "a key of a member changed", masters: [3]host{{keys: "A", data: true, note: "A", strangers: sa}, member, member}, want: Result{Existing, "m2"}},
+		{name: "a member with keys of another", masters: [3]host{{keys: "B", data: true, note: "A"}, member, member}, want: Result{Existing, "m2"}},
+		{name: "a member with another's keys among its own", masters: [3]host{{parts: "BA", data: true, note: "A"}, member, member}, want: Result{Existing, "m2"}},
+		{name: "killed after the first keys", masters: [3]host{{keys: "A"}, {}, {}}, want: Result{Beginning, "m1"}},
+		{name: "killed half-way through the first keys", masters: [3]host{{}, {parts: "A", without: sa}, {}}, want: Result{Phase: New}},
+		{name: "killed before the seal", masters: [3]host{{parts: "A"}, {parts: "A"}, {parts: "A"}}, want: Result{Phase: New}},
+		{name: "killed twice half-way: parts of two bundles make none", masters: [3]host{{parts: "AB"}, {parts: "BA"}, {}}, want: Result{Phase: New}},
+		{name: "killed half-way, and then after a whole one", masters: [3]host{{parts: "AB"}, {keys: "B"}, {}}, want: Result{Beginning, "m2"}},
+		{name: "killed with one member started", masters: [3]host{begun, {keys: "A"}, {}}, want: Result{Beginning, "m1"}},
+		{name: "killed with one member noted", masters: [3]host{begun, member, begun}, want: Result{Existing, "m1"}},
 
 		{name: "a master away at the beginning", masters: [3]host{{}, {away: true}, {}},
 			err: "no cluster is known on the masters that were reached, and m2 could not be: a cluster is begun only when every master it names was asked, because one that is away may be part of one that exists"},

@@ -34,9 +34,9 @@ func Members(c *inventory.Cluster, seen map[string]facts.Snapshot, known []strin
 	return true
 }
 
-// Unproven are the masters that were reached and on which nothing of a cluster has begun:
+// EmptyMasters are the masters that were reached and on which nothing of a cluster has begun:
 // whether they are a member that lost its disk, only etcd knows.
-func Unproven(c *inventory.Cluster, seen map[string]facts.Snapshot) (names []string) {
+func EmptyMasters(c *inventory.Cluster, seen map[string]facts.Snapshot) (names []string) {
 	for _, m := range c.KubeMasters {
 		if snap, reached := seen[m.Name]; reached && empty(snap) {
 			names = append(names, m.Name)
@@ -72,10 +72,10 @@ func Joining(c *inventory.Cluster, seen map[string]facts.Snapshot, members []etc
 	return append(first, out...), problems.Err()
 }
 
-// Strays are the learners that never started and are at no master's address: a run added
+// StaleLearners are the learners that never started and are at no master's address: a run added
 // them that was cut off, and the inventory has dropped or moved the machine since. etcd
 // takes no other learner beside one, and nothing is lost with it.
-func Strays(c *inventory.Cluster, members []etcd.Member) []etcd.Member {
+func StaleLearners(c *inventory.Cluster, members []etcd.Member) []etcd.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m etcd.Member) bool {
 		at := func(h inventory.Host) bool { return m.At(h.Address) }
 		return !m.Learner || m.Name != "" || slices.ContainsFunc(c.KubeMasters, at)

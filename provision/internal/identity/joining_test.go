@@ -127,7 +127,7 @@ func TestStrays(t *testing.T) {
 	member := func(id uint64, name, address string, learner bool) etcd.Member {
 		return etcd.Member{ID: id, Name: name, Learner: learner, PeerURLs: []string{"https://" + address + ":2380"}}
 	}
-	got := Strays(c, []etcd.Member{
+	got := StaleLearners(c, []etcd.Member{
 		member(1, "m1", "10.90.0.11", false), member(2, "", "10.90.0.11", true), member(3, "", "10.90.0.12", false),
 		member(4, "m4", "10.90.0.14", true), member(5, "", "10.90.0.15", true),
 	})

@@ -12,9 +12,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/membership"
 )
 
-// Unnamed are the members that the inventory does not name. A missing fragment is
+// Unlisted are the members that the inventory does not name. A missing fragment is
 // no removal: they are kept.
-func Unnamed(c *inventory.Cluster, members []cluster.Member) []cluster.Member {
+func Unlisted(c *inventory.Cluster, members []cluster.Member) []cluster.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool {
 		_, named := c.Host(m.Name)
 		return named

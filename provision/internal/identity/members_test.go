@@ -98,10 +98,10 @@ c.hcl:13:28: error: the machine at 10.90.0.98 is not the n2 that the cluster kno
 
 func TestUnnamed(t *testing.T) {
 	c := load(t, `kube_node "n2" { address = "10.90.0.22" }`, "")
-	if got := Unnamed(c, known()); len(got) != 1 || got[0].Name != "n2" {
+	if got := Unlisted(c, known()); len(got) != 1 || got[0].Name != "n2" {
 		t.Errorf("got %v", got)
 	}
-	if got := Unnamed(load(t), known()); len(got) != 0 {
+	if got := Unlisted(load(t), known()); len(got) != 0 {
 		t.Errorf("got %v of a whole inventory", got)
 	}
 }

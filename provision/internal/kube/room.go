@@ -38,8 +38,8 @@ func (c *Client) Load(ctx context.Context) (l Load, err error) {
 	return l, nil
 }
 
-// Speaks reports whether a node exists and its kubelet reports its status, Ready or not.
-func (l Load) Speaks(name string) bool {
+// KubeletAlive reports whether a node exists and its kubelet reports its status, Ready or not.
+func (l Load) KubeletAlive(name string) bool {
 	return slices.ContainsFunc(l.Nodes, func(n corev1.Node) bool { return n.Name == name && kubeletAlive(&n) })
 }
 

@@ -75,13 +75,13 @@ func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 		return nil, c.interrupted(ctx)
 	}
 	c.Masters = c.noted()
-	if c.Verdict, c.Err = identity.Of(s.Cluster, c.own()); c.Err == nil {
+	if c.Result, c.Err = identity.Of(s.Cluster, c.own()); c.Err == nil {
 		if c.KeysErr = c.readKeys(ctx); c.KeysErr != nil {
-			c.Verdict = identity.Verdict{}
+			c.Result = identity.Result{}
 		}
 	}
 	c.State.Access = c.access()
-	if c.Standing == identity.Existing {
+	if c.Phase == identity.Existing {
 		c.askCluster(ctx)
 	}
 	if ctx.Err() != nil { // it may be why something was not told
@@ -128,13 +128,13 @@ func (c *collector) access() *cluster.Access {
 
 // readKeys replaces the keys of a cluster that begins by those of the one that there is.
 func (c *collector) readKeys(ctx context.Context) error {
-	if c.Keeper == "" {
+	if c.CAHolder == "" {
 		return nil
 	}
 	keys := c.firstKeys
-	if keys == nil || c.Keeper != c.Cluster.KubeMasters[0].Name {
+	if keys == nil || c.CAHolder != c.Cluster.KubeMasters[0].Name {
 		var err error
-		if keys, c.KeysRead, err = c.LookKeys(ctx, c.Keeper); err != nil {
+		if keys, c.KeysRead, err = c.LookKeys(ctx, c.CAHolder); err != nil {
 			return err
 		}
 	}

@@ -43,18 +43,18 @@ func TestReadKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range []struct {
-		verdict identity.Verdict
+		verdict identity.Result
 		uid     string
 		read    bool
 	}{
-		{identity.Verdict{Standing: identity.New}, "", false},
-		{identity.Verdict{Standing: identity.Beginning, Keeper: "m"}, held.UID(), true},
+		{identity.Result{Phase: identity.New}, "", false},
+		{identity.Result{Phase: identity.Beginning, CAHolder: "m"}, held.UID(), true},
 	} {
 		made, err := trust.Generate(time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := collector{Source: Source{Cluster: cluster, Fleet: f, Now: time.Now}, want: Request{Keys: made}, State: &State{Verdict: test.verdict}}
+		c := collector{Source: Source{Cluster: cluster, Fleet: f, Now: time.Now}, want: Request{Keys: made}, State: &State{Result: test.verdict}}
 		if err := c.readKeys(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -89,7 +89,7 @@ func (c *collector) replaced(ctx context.Context, h inventory.Host) Machine {
 	if node.UID == "" {
 		m.Remains, m.Err = c.remains(ctx, h.Name)
 	}
-	previous, problem := identity.Former(h, snap, identity.Namesake{Node: node.UID != "", Address: node.Address, Left: m.Remains})
+	previous, problem := identity.Former(h, snap, identity.PreviousMachine{Node: node.UID != "", Address: node.Address, Left: m.Remains})
 	if !previous || problem != nil || !node.Address.IsValid() || node.Address == h.Address || node.Master {
 		return m
 	}

@@ -72,7 +72,7 @@ func (p *prefetch) end() {
 
 // prefetched is what was asked ahead, if that was asked of this cluster.
 func (c *collector) prefetched() map[plan.ID]plan.State {
-	if c.ahead == nil || c.Standing != identity.Existing || c.Keeper != c.Cluster.KubeMasters[0].Name {
+	if c.ahead == nil || c.Phase != identity.Existing || c.CAHolder != c.Cluster.KubeMasters[0].Name {
 		return nil
 	}
 	<-c.ahead.done

@@ -17,17 +17,17 @@ func TestPrefetched(t *testing.T) {
 	cluster := &inventory.Cluster{KubeMasters: []inventory.Host{{Name: "m1"}, {Name: "m2"}}}
 	id := plan.NewID(plan.ClusterHost, "object", "Namespace default")
 	for name, test := range map[string]struct {
-		verdict identity.Verdict
+		verdict identity.Result
 		want    int
 	}{
-		"the first master's":  {identity.Verdict{Standing: identity.Existing, Keeper: "m1"}, 1},
-		"another's":           {identity.Verdict{Standing: identity.Existing, Keeper: "m2"}, 0},
-		"one yet to be begun": {identity.Verdict{Standing: identity.New, Keeper: "m1"}, 0},
+		"the first master's":  {identity.Result{Phase: identity.Existing, CAHolder: "m1"}, 1},
+		"another's":           {identity.Result{Phase: identity.Existing, CAHolder: "m2"}, 0},
+		"one yet to be begun": {identity.Result{Phase: identity.New, CAHolder: "m1"}, 0},
 	} {
 		ctx, stop := context.WithCancel(t.Context())
 		p := &prefetch{states: map[plan.ID]plan.State{id: {"fields": "as wanted"}}, stop: stop, done: make(chan struct{})}
 		close(p.done)
-		c := collector{Source: Source{Cluster: cluster}, State: &State{Verdict: test.verdict}, ahead: p}
+		c := collector{Source: Source{Cluster: cluster}, State: &State{Result: test.verdict}, ahead: p}
 		if got := c.prefetched(); len(got) != test.want {
 			t.Errorf("%s: %v", name, got)
 		}

@@ -17,7 +17,7 @@ import (
 
 // State is one observation.
 type State struct {
-	identity.Verdict
+	identity.Result
 	UID string // of the cluster, once there is one
 	// Err is why it is not known which cluster the hosts are, KeysErr why that cluster cannot
 	// be looked at. Then nothing else is known of it.

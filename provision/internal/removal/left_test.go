@@ -27,7 +27,7 @@ func TestLeavingNamesWhatThereIs(t *testing.T) {
 			}
 		}
 	}
-	if got := Emptying("n2", LeftCordoned); got.Done != Drained("n2", Unasked, Drain{}).ID || len(got.Takes) > 0 {
+	if got := Emptying("n2", LeftCordoned); got.Done != Drained("n2", NoHostCheck, Drain{}).ID || len(got.Takes) > 0 {
 		t.Errorf("%+v", got)
 	}
 }

@@ -98,8 +98,8 @@ func checkLiveness(w resource.World, node string, lives LivenessCheck) func(cont
 // there, or "".
 type LivenessCheck func(context.Context, resource.World) (string, error)
 
-// Unasked relies on the heartbeats only, because the machine must not be contacted.
-func Unasked(context.Context, resource.World) (string, error) {
+// NoHostCheck relies on the heartbeats only, because the machine must not be contacted.
+func NoHostCheck(context.Context, resource.World) (string, error) {
 	return "its machine was not checked", nil
 }
 

@@ -40,7 +40,7 @@ func (in Inputs) LeaveEtcd(n Node, what string, add func(resource.Resource) plan
 		return needs
 	}
 	r := voting.Removal{
-		ID: voting.RemovalID(n.Name, n.Member.ID), Member: *n.Member, What: what, Heirless: in.members(),
+		ID: voting.RemovalID(n.Name, n.Member.ID), Member: *n.Member, What: what, NotLeaders: in.members(),
 		Serial: "etcd", // the same as its units: no etcd restarts while the members change
 	}
 	if !n.Member.Learner {

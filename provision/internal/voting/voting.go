@@ -96,8 +96,8 @@ type Removal struct {
 	ID     plan.ID
 	Member etcd.Member
 	What   string // the member as the plan shows it
-	// Heirless are members that must not become the leader, because they are removed too.
-	Heirless []uint64
+	// NotLeaders are members that must not become the leader, because they are removed too.
+	NotLeaders []uint64
 	// Serial is the Serial of the item.
 	Serial string
 }
@@ -119,7 +119,7 @@ func (r Removal) Gone(needs ...plan.ID) resource.Step {
 		},
 		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
 			return RetryUntilDone(ctx, w, "etcd to be without "+r.Member.String(), ChangeLimit, func(ctx context.Context, c *etcd.Client) error {
-				if err := c.MoveLeader(ctx, r.Member.ID, r.Heirless...); err != nil {
+				if err := c.MoveLeader(ctx, r.Member.ID, r.NotLeaders...); err != nil {
 					return err
 				}
 				return c.Remove(ctx, r.Member.ID)
@@ -148,7 +148,7 @@ func (r Removal) MoveLeader(name string, needs ...plan.ID) resource.Step {
 		},
 		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
 			return RetryUntilDone(ctx, w, "another etcd than that of "+name+" to lead", ChangeLimit, func(ctx context.Context, c *etcd.Client) error {
-				return c.MoveLeader(ctx, r.Member.ID, r.Heirless...)
+				return c.MoveLeader(ctx, r.Member.ID, r.NotLeaders...)
 			})
 		},
 	}

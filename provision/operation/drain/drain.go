@@ -46,7 +46,7 @@ func (o Drain) Plan(in operation.Input) (*operation.Proposal, error) {
 	p := &operation.Proposal{Problems: o.Options.Check(in.Observed.API.Load, o.Nodes...)}
 	for _, name := range o.Nodes {
 		cordon := removal.Cordon(name, true)
-		p.Add(cordon, removal.Drained(name, removal.Unasked, o.Options, cordon.ID))
+		p.Add(cordon, removal.Drained(name, removal.NoHostCheck, o.Options, cordon.ID))
 		p.Goals = append(p.Goals, removal.Emptying(name, o.Options.IfStuck))
 	}
 	return p, nil

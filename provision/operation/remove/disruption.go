@@ -29,14 +29,14 @@ func (r *removing) unreachable() (out diag.Problems, alive []string) {
 				Override: "--unreachable", Err: why,
 			})
 		}
-		switch speaks := !n.Reached && load.Speaks(n.Name); {
+		switch speaks := !n.Reached && load.KubeletAlive(n.Name); {
 		case speaks && n.Former != nil:
 			out = append(out, diag.Problem{Summary: spoken(n)})
 			continue
 		case speaks && why == nil: // else that it cannot be reached is told already
 			out = append(out, diag.Problem{Summary: livesUnreached(n.Name, r.gone[n.Name])})
 		}
-		if n.Reached || load.Speaks(n.Name) {
+		if n.Reached || load.KubeletAlive(n.Name) {
 			alive = append(alive, n.Name)
 		}
 	}

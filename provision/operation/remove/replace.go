@@ -35,7 +35,7 @@ func (r *removing) meetFormer() error {
 		if m.Err != nil {
 			return m.Err
 		}
-		have := identity.Namesake{Node: node.UID != "", Address: node.Address, Left: m.Remains}
+		have := identity.PreviousMachine{Node: node.UID != "", Address: node.Address, Left: m.Remains}
 		former, problem := identity.Former(h, r.in.Observed.Probes[h.Name], have)
 		switch _, noted := r.in.Observed.Probes[h.Name].Texts[membership.Path]; {
 		case problem != nil:

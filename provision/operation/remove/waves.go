@@ -16,7 +16,7 @@ func (r *removing) waves() [][]string {
 // fits reports whether nodes can be out of service at once. What the dead have had is
 // theirs no more.
 func (r *removing) fits(names []string) bool {
-	alive := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !r.in.Observed.API.Load.Speaks(name) })
+	alive := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !r.in.Observed.API.Load.KubeletAlive(name) })
 	return len(alive) == 0 || len(r.noRoom(alive)) == 0
 }
 

@@ -72,7 +72,7 @@ func (r *resetting) remainingEtcd() (string, error) {
 		return "", fmt.Errorf("not reset: whether etcd would keep its quorum without %s is not known, and it has to be taken off etcd first: "+
 			"%w. Mend that, or reset the whole cluster (`drover reset`)", all, err)
 	}
-	if state.Standing != identity.Existing { // no etcd has begun
+	if state.Phase != identity.Existing { // no etcd has begun
 		return "", nil
 	}
 	status := state.Etcd.Status

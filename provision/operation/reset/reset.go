@@ -113,7 +113,7 @@ func (r *resetting) isBare(name string) bool { return len(r.in.Observed.Made[nam
 // list them.
 func (r *resetting) warnOfUnlisted() {
 	api := r.in.Observed.API
-	if api.Err == nil && api.NodesErr != nil && r.in.Observed.Standing == identity.Existing {
+	if api.Err == nil && api.NodesErr != nil && r.in.Observed.Phase == identity.Existing {
 		r.p.Warnings = append(r.p.Warnings,
 			fmt.Sprintf("whether the cluster has nodes that the inventory does not name is not known: %v", api.NodesErr))
 	}
@@ -161,7 +161,7 @@ func stateOf(traces []reset.Trace) plan.State {
 // does so when an earlier run was killed before the Node was deleted.
 func (r *resetting) leavesNode(name string) bool {
 	state := r.in.Observed
-	if r.all || state.Standing != identity.Existing || state.API.Err != nil {
+	if r.all || state.Phase != identity.Existing || state.API.Err != nil {
 		return false
 	}
 	machine := state.Probes[name].MachineID

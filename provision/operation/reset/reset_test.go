@@ -25,8 +25,8 @@ import (
 func observation() operation.Input {
 	c := &inventory.Cluster{Name: "c", PodCIDR: netip.MustParsePrefix("10.100.0.0/16"), ServiceCIDR: netip.MustParsePrefix("10.101.0.0/16")}
 	state := &observed.State{
-		Verdict: identity.Verdict{Standing: identity.Existing, Keeper: "m1"},
-		Made:    map[string]observed.Made{}, Probes: map[string]facts.Snapshot{},
+		Result: identity.Result{Phase: identity.Existing, CAHolder: "m1"},
+		Made:   map[string]observed.Made{}, Probes: map[string]facts.Snapshot{},
 	}
 	for i, name := range []string{"m1", "m2", "m3", "n1", "n2"} {
 		h := inventory.Host{Name: name, Role: inventory.RoleNode}
@@ -90,7 +90,7 @@ func TestOrder(t *testing.T) {
 			"f5-a/bgp:neighbors < " + nodes + " m1/reset:drover m2/reset:drover m3/reset:drover",
 		}},
 		"all, and nothing answers": {nil, func(in *operation.Input) {
-			in.Observed.Verdict, in.Observed.Err = identity.Verdict{}, errors.New("no master was reached")
+			in.Observed.Result, in.Observed.Err = identity.Result{}, errors.New("no master was reached")
 			in.Observed.API = observed.API{WorkloadsErr: errors.New("no API")}
 			for _, name := range []string{"m1", "m2", "m3", "n2", "f5-a"} {
 				in.Away[name] = errors.New("off")
@@ -184,7 +184,7 @@ func TestRefusals(t *testing.T) {
 		"all of them":                  {nil, unknown, ""},
 		"a master on which nothing is": {some, func(in *operation.Input) { unknown(in); in.Observed.Made["m1"] = observed.Made{} }, ""},
 		"before a cluster": {some, func(in *operation.Input) {
-			in.Observed.Verdict, in.Observed.Etcd = identity.Verdict{}, observed.Etcd{Disputed: lost}
+			in.Observed.Result, in.Observed.Etcd = identity.Result{}, observed.Etcd{Disputed: lost}
 		}, ""},
 		"etcd does not answer": {some, func(in *operation.Input) { in.Observed.Etcd = observed.Etcd{Disputed: lost} },
 			"not reset: whether etcd would keep its quorum without m1 is not known: " + lost.Error()},

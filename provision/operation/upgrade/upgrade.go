@@ -37,7 +37,7 @@ func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 
 // canBegin refuses an upgrade that could stop the cluster, or not come to its end.
 func canBegin(in operation.Input) error {
-	if in.Observed.Standing != identity.Existing {
+	if in.Observed.Phase != identity.Existing {
 		return errors.New("there is no cluster yet: `drover apply` makes it")
 	}
 	for _, h := range in.Cluster.Hosts() {

@@ -50,7 +50,7 @@ func input(t *testing.T) operation.Input {
 		t.Fatal(err)
 	}
 	in := operation.Input{Cluster: c, Away: map[string]error{}, Observed: &observed.State{
-		Verdict: identity.Verdict{Standing: identity.Existing}, Probes: map[string]facts.Snapshot{},
+		Result: identity.Result{Phase: identity.Existing}, Probes: map[string]facts.Snapshot{},
 	}}
 	for _, h := range c.Hosts() {
 		in.Observed.Probes[h.Name] = facts.Snapshot{Texts: map[string]string{membership.Path: "cluster=" + c.Name}, Files: map[string]facts.File{}}
@@ -190,7 +190,7 @@ func TestRefused(t *testing.T) {
 		want   string
 	}{
 		"healthy":              {func(operation.Input) {}, ""},
-		"no cluster":           {func(in operation.Input) { in.Observed.Standing = identity.New }, "there is no cluster yet"},
+		"no cluster":           {func(in operation.Input) { in.Observed.Phase = identity.New }, "there is no cluster yet"},
 		"a master is away":     {func(in operation.Input) { in.Away["kube-master-2"] = silent }, "while the master kube-master-2 cannot be reached"},
 		"a node is away":       {func(in operation.Input) { in.Away["kube-node-2"] = silent }, ""},
 		"a node is new":        {func(in operation.Input) { delete(in.Observed.Probes, "kube-node-2") }, "kube-node-2 is not part of the cluster yet"},
