@@ -85,4 +85,4 @@ func (r *CheckReport) active(s lock.State, c *inventory.Cluster) {
 
 // heldAtLook reports whether masters had a claim of the fleet's lock that was not given
 // back, when they were looked at.
-func (s *Session) heldAtLook() bool { return lock.See(s.claims()...).Held }
+func (s *Session) heldAtLook() bool { return lock.Observe(s.claims()...).Held }

@@ -35,9 +35,9 @@ const observers = 64
 // knowing the others: as where a webhook that is dead answers for some. Of all else an error
 // means that nothing may be touched.
 func (s *Session) states(ctx context.Context) (map[plan.ID]plan.State, error) {
-	seen := resource.Seen{Hosts: s.state.Probes, Cluster: s.state.API.Snapshot}
+	seen := resource.Observation{Hosts: s.state.Probes, Cluster: s.state.API.Snapshot}
 	if seen.Cluster == nil && s.access != nil {
-		seen.Cluster = s.access.Glance()
+		seen.Cluster = s.access.Snapshot()
 	}
 	items := s.wanted.Items
 	states, errs := make([]plan.State, len(items)), make([]error, len(items))

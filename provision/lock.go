@@ -22,7 +22,7 @@ import (
 type (
 	LockBusyError   = lock.BusyError
 	LockLostError   = lock.LostError
-	LockTooFewError = lock.TooFewError
+	LockTooFewError = lock.NoQuorumError
 	// LockEntry is a claim of the lock as a master has it.
 	LockEntry = lock.Entry
 )
@@ -49,7 +49,7 @@ type Lock struct {
 	Fresh bool
 
 	session *Session
-	held    *lock.Held
+	held    *lock.Lease
 	run     history.Run
 	begun   <-chan struct{} // closed when the masters were told; nil until it begins
 }
@@ -62,8 +62,8 @@ func (s *Session) Moved(ctx context.Context) bool {
 }
 
 // had is who had the lock at the look. When that was this run, nobody else had.
-func (s *Session) had() lock.Seen {
-	seen := lock.See(s.claims()...)
+func (s *Session) had() lock.Observation {
+	seen := lock.Observe(s.claims()...)
 	seen.Held = seen.Held && (s.holding == nil || s.holding.Epoch != seen.Epoch)
 	return seen
 }
@@ -87,10 +87,10 @@ func (s *Session) claims() (texts []map[string]string) {
 	return texts
 }
 
-func (s *Session) lock(ctx context.Context, r LockRequest, seen lock.Seen) (*Lock, error) {
-	me := lock.Me(newRunID(), r.Reason)
+func (s *Session) lock(ctx context.Context, r LockRequest, seen lock.Observation) (*Lock, error) {
+	me := lock.NewClaim(newRunID(), r.Reason)
 	me.Since, me.Inventory = s.options.Now(), digestOf(s.given)
-	held, err := s.fleetLock(r.Lease).Take(ctx, lock.Request{Claim: me, Seen: seen, Wait: r.Wait, Break: r.seize, Waiting: r.Waiting})
+	held, err := s.fleetLock(r.Lease).Acquire(ctx, lock.Request{Claim: me, Observed: seen, Wait: r.Wait, Break: r.seize, Waiting: r.Waiting})
 	if few := (*LockTooFewError)(nil); r.Without && errors.As(err, &few) {
 		held, err = lock.Unfenced(ctx, me), nil
 	}
@@ -130,13 +130,13 @@ func newRunID() string {
 // fleetLock is where the lock is. A master that was reached decides, and so do those
 // that are masters now, whatever the inventory says.
 func (s *Session) fleetLock(lease time.Duration) lock.Fleet {
-	f := lock.Fleet{Lease: lease, Electorate: lock.Electorate{Actual: s.state.Masters}}
+	f := lock.Fleet{TTL: lease, Quorum: lock.Quorum{Actual: s.state.Masters}}
 	for _, m := range s.Cluster.KubeMasters {
 		f.Declared = append(f.Declared, m.Name)
 		if s.fleet.Connected(m.Name) && s.Away[m.Name] == nil {
 			f.Masters = append(f.Masters, s.fleet.Claims(m.Name))
 		} else if why := cmp.Or(s.Away[m.Name], s.state.Unreachable[m.Name]); why != nil {
-			f.Why = append(f.Why, why)
+			f.Unreachable = append(f.Unreachable, why)
 		}
 	}
 	for _, n := range s.proposal.Leaving { // a master decides for as long as it is one
@@ -171,7 +171,7 @@ func (l *Lock) Release(outcome Outcome) {
 		<-l.begun
 		l.remember(ctx, outcome, wiped)
 	}
-	l.held.Settle()
+	l.held.StopRenewal()
 	if l.held.Check() == nil { // else what is there may be another's
 		l.session.fleet.Each(wiped, func(_ int, name string) error { return reset.Forget(ctx, l.session.fleet.Claims(name)) })
 	}
@@ -193,7 +193,7 @@ func (l *Lock) remember(ctx context.Context, outcome Outcome, wiped []string) {
 }
 
 // remember has masters remember a run. What one of them does not remember is no reason to stop.
-func remember(ctx context.Context, hosts *fleet.Fleet, held *lock.Held, masters []string, r history.Run) {
+func remember(ctx context.Context, hosts *fleet.Fleet, held *lock.Lease, masters []string, r history.Run) {
 	hosts.Each(masters, func(_ int, name string) error {
 		w, err := hosts.Writer(name, held)
 		if err != nil {
@@ -253,7 +253,7 @@ func ShowLock(ctx context.Context, c *inventory.Cluster, o Options) LockState {
 	s := reachMasters(ctx, c, o, false)
 	defer s.Close()
 	state := LockState{Cluster: c.Name, State: s.fleetLock(0).Show(ctx), Away: maps.Clone(s.Away)}
-	maps.Copy(state.Away, state.Silent)
+	maps.Copy(state.Away, state.Failed)
 	return state
 }
 
@@ -263,13 +263,13 @@ func ShowLock(ctx context.Context, c *inventory.Cluster, o Options) LockState {
 func BreakLock(ctx context.Context, c *inventory.Cluster, o Options, seen LockState) (untold map[string]error, err error) {
 	s := reachMasters(ctx, c, o, true)
 	defer s.Close()
-	l, err := s.lock(ctx, LockRequest{Reason: "drover lock break", seize: seen.Runs}, seen.Seen())
+	l, err := s.lock(ctx, LockRequest{Reason: "drover lock break", seize: seen.Runs}, seen.Observation())
 	if err != nil {
 		return nil, err
 	}
 	l.begin()
 	untold = maps.Clone(s.Away)
-	maps.Copy(untold, s.fleet.Outrun(l.held))
+	maps.Copy(untold, s.fleet.FenceEarlierRuns(l.held))
 	l.Release(Outcome{Kind: history.Done})
 	return untold, nil
 }

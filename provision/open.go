@@ -79,7 +79,7 @@ func (s *Session) unable(why string) {
 }
 
 // way is the way to the cluster, not yet open.
-func (s *Session) way(keys *trust.Bundle) *cluster.Access {
+func (s *Session) way(keys *trust.Bundle) *cluster.Client {
 	return s.source().Access(keys, s.Cluster.KubeMasters)
 }
 

@@ -121,8 +121,8 @@ func (s *Session) reachable(ctx context.Context, facts map[string]Facts) (prefli
 	}
 	links := preflight.Links(s.Cluster, facts, func(name string) bool { return hosts[name] != nil })
 	for i, l := range links {
-		if l.Ear == preflight.Peer && slices.Contains(s.kept.Passwords, l.To) {
-			links[i].Ear = preflight.Signed
+		if l.Listener == preflight.Peer && slices.Contains(s.kept.Passwords, l.To) {
+			links[i].Listener = preflight.Signed
 		}
 	}
 	return reach.Look(ctx, hosts, s.fleet.Listen, links)

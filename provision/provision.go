@@ -48,9 +48,9 @@ type Client struct {
 	options Options
 	fleet   *fleet.Fleet
 	last    *observed.State   // the last observation; nil before the first
-	access  *cluster.Access   // to the cluster, by that
+	access  *cluster.Client   // to the cluster, by that
 	calico  map[string][]byte // its release manifests, by version
-	holding *lock.Held        // nil: nothing may be changed
+	holding *lock.Lease       // nil: nothing may be changed
 	// inspects says that it plans no change.
 	inspects bool
 }
@@ -268,12 +268,12 @@ func (l *Lock) Apply(p plan.Plan, sink report.Sink) report.Report {
 		defer peers.End(ctx)
 	}
 	e := engine.Engine{
-		Resources: byID, World: resource.World{Hosts: writers, Cluster: s.access, Releases: releases, Peers: peers},
-		Sink: sink, Now: s.options.Now, PerHost: s.options.PerHost, Grace: s.options.Grace, Look: s.source().Probe, Glance: s.source().Script,
+		Resources: byID, Env: resource.Env{Hosts: writers, Cluster: s.access, Releases: releases, Peers: peers},
+		Sink: sink, Now: s.options.Now, PerHost: s.options.PerHost, Grace: s.options.Grace, Look: s.source().Probe, ProbeScript: s.source().Script,
 	}
 	agents := s.fleet.PuppetAgents(l.held, sink)
 	e.Enter, e.Leave = entering(p, agents, writers), agents.Enable
-	r := s.settle(ctx, e.World, p, e.Run(ctx, p), sink)
+	r := s.settle(ctx, e.Env, p, e.Run(ctx, p), sink)
 	s.wiped = append(s.wiped, bareAlready(p)...)
 	r.ByHand = s.byHand(p, r.Outcomes)
 	s.stayed = s.leave(ctx, p, r)

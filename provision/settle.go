@@ -10,7 +10,7 @@ import (
 
 // settle looks again at the conditions that were met before the run: a change
 // somewhere else may have upset them for a while. Only what is well then is done.
-func (s *Session) settle(ctx context.Context, w resource.World, p plan.Plan, r report.Report, sink report.Sink) report.Report {
+func (s *Session) settle(ctx context.Context, w resource.Env, p plan.Plan, r report.Report, sink report.Sink) report.Report {
 	if len(r.Outcomes) == 0 || len(r.Failed()) > 0 {
 		return r
 	}

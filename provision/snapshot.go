@@ -29,7 +29,7 @@ func TakeSnapshot(ctx context.Context, c *inventory.Cluster, o Options, r LockRe
 	if len(s.fleet.Names()) == 0 {
 		return Snapshot{}, s.withAway(errors.New("no master could be reached"))
 	}
-	l, err := s.lock(ctx, r, s.fleetLock(0).Show(ctx).Seen())
+	l, err := s.lock(ctx, r, s.fleetLock(0).Show(ctx).Observation())
 	if err != nil {
 		return Snapshot{}, err
 	}

@@ -329,7 +329,7 @@ func (s *Session) etcdStatus(ctx context.Context) EtcdStatus {
 
 // anyway is a way to a cluster that exists even where its API did not answer: etcd
 // may, and why the API does not is worth telling.
-func (s *Session) anyway() (access *cluster.Access, done func()) {
+func (s *Session) anyway() (access *cluster.Client, done func()) {
 	if s.state.Phase != identity.Existing || s.access.Exists() {
 		return s.access, func() {}
 	}

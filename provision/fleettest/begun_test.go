@@ -27,10 +27,10 @@ func TestStartIsNoted(t *testing.T) {
 			})
 			apply := func(ready error) error {
 				u := resource.Unit{Host: "m1", Name: manifests.APIServerUnit, Deadline: 50 * time.Millisecond,
-					Ready: func(context.Context, resource.World, plan.Action) func(context.Context) error {
+					Ready: func(context.Context, resource.Env, plan.Action) func(context.Context) error {
 						return func(context.Context) error { return ready }
 					}}
-				return u.Apply(t.Context(), resource.World{Hosts: map[string]host.Writer{"m1": m}}, plan.Change{
+				return u.Apply(t.Context(), resource.Env{Hosts: map[string]host.Writer{"m1": m}}, plan.Change{
 					Item: u.Item(), Action: plan.Update, Before: plan.State{"active": "active", "enabled": "enabled", "inputs": "unknown"},
 				})
 			}

@@ -32,7 +32,7 @@ func takesLock(c *cobra.Command) bool { return c.Flags().Lookup("lock-wait") != 
 func (a *app) lockRequest(f lockFlags) provision.LockRequest {
 	return provision.LockRequest{
 		Reason: a.command.CommandPath() + reasonArgs(a.args), Wait: f.wait, Lease: f.lease, Without: f.without,
-		Waiting: func(e *provision.LockBusyError) { a.view.Note("waiting for the fleet's lock: " + e.Words()) },
+		Waiting: func(e *provision.LockBusyError) { a.view.Note("waiting for the fleet's lock: " + e.Describe()) },
 	}
 }
 

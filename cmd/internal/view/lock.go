@@ -66,9 +66,9 @@ func (v View) Lock(s provision.LockState, f Format) error {
 	var b strings.Builder
 	switch {
 	case s.Held:
-		fmt.Fprintf(&b, "held: %s\n", v.told(s.Entry.Words()))
+		fmt.Fprintf(&b, "held: %s\n", v.told(s.Entry.Describe()))
 	case s.Claimed():
-		fmt.Fprintf(&b, "claimed, but not on more than half of the masters: %s\n", v.told(s.Entry.Words()))
+		fmt.Fprintf(&b, "claimed, but not on more than half of the masters: %s\n", v.told(s.Entry.Describe()))
 	case s.Entry.Run == "":
 		fmt.Fprintln(&b, "free: nobody has held it yet")
 	case s.Entry.Released:

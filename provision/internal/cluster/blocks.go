@@ -32,7 +32,7 @@ func (b Blocks) Announced(node string) (all []netip.Prefix) {
 }
 
 // Blocks returns the address blocks of all nodes.
-func (a *Access) Blocks(ctx context.Context) (Blocks, error) {
+func (a *Client) Blocks(ctx context.Context) (Blocks, error) {
 	return Query(ctx, a, "blocks", func(ctx context.Context, api *kube.Client) (Blocks, error) {
 		list, err := api.List(ctx, schema.GroupKind{Group: calico.Group, Kind: "BlockAffinity"})
 		if err != nil {

@@ -20,7 +20,7 @@ const etcdPort = 2379
 
 // EtcdHealthy returns nil if etcd is healthy on all connected masters, except those in but. A
 // member is only healthy as part of a quorum with a leader.
-func (a *Access) EtcdHealthy(ctx context.Context, but ...string) error {
+func (a *Client) EtcdHealthy(ctx context.Context, but ...string) error {
 	if !a.Exists() {
 		return ErrNoCluster
 	}
@@ -38,7 +38,7 @@ func (a *Access) EtcdHealthy(ctx context.Context, but ...string) error {
 }
 
 // EtcdHealthyOn returns nil if etcd is healthy on one master.
-func (a *Access) EtcdHealthyOn(ctx context.Context, master string) error {
+func (a *Client) EtcdHealthyOn(ctx context.Context, master string) error {
 	m, err := a.master(master)
 	if err != nil {
 		return err
@@ -48,7 +48,7 @@ func (a *Access) EtcdHealthyOn(ctx context.Context, master string) error {
 
 // etcdHealth queries one member. A member that has run out of space still answers reads, so it
 // counts as healthy: writes fail with their own error.
-func (a *Access) etcdHealth(ctx context.Context, m Master) error {
+func (a *Client) etcdHealth(ctx context.Context, m Master) error {
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()
 	ca := a.Bundle.Authority(pki.EtcdCA)

@@ -17,7 +17,7 @@ import (
 )
 
 // played is a cluster of one master, of which these are etcd and the API server.
-func played(t *testing.T, etcd, api http.HandlerFunc) *Access {
+func played(t *testing.T, etcd, api http.HandlerFunc) *Client {
 	t.Helper()
 	now := time.Now()
 	bundle, err := trust.Generate(now)
@@ -51,7 +51,7 @@ func played(t *testing.T, etcd, api http.HandlerFunc) *Access {
 		}
 		return (&net.Dialer{}).DialContext(ctx, network, servers[port])
 	}
-	a := &Access{Masters: []Master{{Name: "m1", Address: at, Dial: dial}}, Port: 6443, Bundle: bundle, Now: func() time.Time { return now }}
+	a := &Client{Masters: []Master{{Name: "m1", Address: at, Dial: dial}}, Port: 6443, Bundle: bundle, Now: func() time.Time { return now }}
 	t.Cleanup(a.Close)
 	a.Open()
 	return a
@@ -97,14 +97,14 @@ func TestANodeThatIsToBeMadeIsUnproven(t *testing.T) {
 			_, _ = w.Write([]byte(`{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"NotFound","code":404}`))
 		}
 	})
-	for how, access := range map[string]*Access{"by itself": a, "among all": a.Glance()} {
+	for how, access := range map[string]*Client{"by itself": a, "among all": a.Snapshot()} {
 		for name, want := range map[string]bool{"proven": false, "gone": true} {
 			if unverified, _, err := access.Unverified(t.Context(), name); err != nil || unverified != want {
 				t.Errorf("%s, looked at %s: unverified %v, %v", name, how, unverified, err)
 			}
 		}
 	}
-	if _, _, err := (&Access{}).Unverified(t.Context(), "n"); !errors.Is(err, ErrNoCluster) {
+	if _, _, err := (&Client{}).Unverified(t.Context(), "n"); !errors.Is(err, ErrNoCluster) {
 		t.Errorf("without a cluster: %v", err)
 	}
 }

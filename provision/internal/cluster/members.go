@@ -14,7 +14,7 @@ import (
 )
 
 // Etcd returns a client of etcd that uses the connected masters. The caller must close it.
-func (a *Access) Etcd() (*etcd.Client, error) {
+func (a *Client) Etcd() (*etcd.Client, error) {
 	if !a.Exists() {
 		return nil, ErrNoCluster
 	}
@@ -43,7 +43,7 @@ var ErrOutOfService = errors.New("it is out of service")
 
 // CanStopEtcd returns nil if etcd keeps its quorum while the member on a master is stopped. If there
 // is no quorum now, the error wraps ErrOutOfService.
-func (a *Access) CanStopEtcd(ctx context.Context, master string) error {
+func (a *Client) CanStopEtcd(ctx context.Context, master string) error {
 	client, err := a.Etcd()
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (a *Access) CanStopEtcd(ctx context.Context, master string) error {
 
 // dialMember connects to a member through its own master. If that master is not connected, it uses
 // another one: the member can be healthy even if SSH to its host fails.
-func (a *Access) dialMember(ctx context.Context, network, addr string) (net.Conn, error) {
+func (a *Client) dialMember(ctx context.Context, network, addr string) (net.Conn, error) {
 	by := a.Masters[0]
 	if to, err := netip.ParseAddrPort(addr); err == nil {
 		for _, m := range a.Masters {

@@ -24,13 +24,13 @@ type Member struct {
 }
 
 // Nodes returns the members that have a Node object.
-func (a *Access) Nodes(ctx context.Context) ([]Member, error) {
+func (a *Client) Nodes(ctx context.Context) ([]Member, error) {
 	nodes, err := a.allNodes(ctx)
 	return ofNodes(nodes.States()), err
 }
 
 // EtcdStatus returns the status of etcd and its members.
-func (a *Access) EtcdStatus(ctx context.Context) (etcd.Status, error) {
+func (a *Client) EtcdStatus(ctx context.Context) (etcd.Status, error) {
 	client, err := a.Etcd()
 	if err != nil {
 		return etcd.Status{}, err
@@ -41,7 +41,7 @@ func (a *Access) EtcdStatus(ctx context.Context) (etcd.Status, error) {
 
 // EtcdMembers returns etcd's members by name. A member that never started has no name and is left
 // out.
-func (a *Access) EtcdMembers(ctx context.Context) ([]Member, error) {
+func (a *Client) EtcdMembers(ctx context.Context) ([]Member, error) {
 	client, err := a.Etcd()
 	if err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func (a *Access) EtcdMembers(ctx context.Context) ([]Member, error) {
 }
 
 // EtcdQuorumMembers returns etcd's members as confirmed by the quorum.
-func (a *Access) EtcdQuorumMembers(ctx context.Context) ([]etcd.Member, error) {
+func (a *Client) EtcdQuorumMembers(ctx context.Context) ([]etcd.Member, error) {
 	return cached(a, "etcd members", func() ([]etcd.Member, error) {
 		client, err := a.Etcd()
 		if err != nil {

@@ -9,22 +9,22 @@ import (
 
 // snapshot caches the answers of a cluster at one moment.
 type snapshot struct {
-	of *Access
+	of *Client
 
 	mu      sync.Mutex
 	answers map[string]func() (any, error)
 }
 
-// Glance returns a client that asks the cluster each question only once and then returns the cached
+// Snapshot returns a client that asks the cluster each question only once and then returns the cached
 // answer. Use it to read many things of one moment. To wait for something or to change it, use the
-// Access itself.
-func (a *Access) Glance() *Access {
+// Client itself.
+func (a *Client) Snapshot() *Client {
 	a = a.root()
-	return &Access{Masters: a.Masters, Port: a.Port, Bundle: a.Bundle, Now: a.Now, snapshot: &snapshot{of: a, answers: map[string]func() (any, error){}}}
+	return &Client{Masters: a.Masters, Port: a.Port, Bundle: a.Bundle, Now: a.Now, snapshot: &snapshot{of: a, answers: map[string]func() (any, error){}}}
 }
 
-// root returns the Access that a glance was made from.
-func (a *Access) root() *Access {
+// root returns the Client that a snapshot was made from.
+func (a *Client) root() *Client {
 	if a.snapshot != nil {
 		return a.snapshot.of
 	}
@@ -32,7 +32,7 @@ func (a *Access) root() *Access {
 }
 
 // cached returns the cached answer, or asks and caches it.
-func cached[T any](a *Access, what string, ask func() (T, error)) (T, error) {
+func cached[T any](a *Client, what string, ask func() (T, error)) (T, error) {
 	g := a.snapshot
 	if g == nil {
 		return ask()
@@ -51,9 +51,9 @@ func cached[T any](a *Access, what string, ask func() (T, error)) (T, error) {
 	return v.(T), err
 }
 
-// Query asks for something about the whole cluster. With a glance, the answer to the same question
+// Query asks for something about the whole cluster. With a snapshot, the answer to the same question
 // is cached. Otherwise callers that ask the same question at the same time share one new request.
-func Query[T any](ctx context.Context, a *Access, what string, ask func(context.Context, *kube.Client) (T, error)) (T, error) {
+func Query[T any](ctx context.Context, a *Client, what string, ask func(context.Context, *kube.Client) (T, error)) (T, error) {
 	var none T
 	api, err := a.API(ctx)
 	if err != nil {
@@ -70,7 +70,7 @@ func Query[T any](ctx context.Context, a *Access, what string, ask func(context.
 }
 
 // NodesReady returns nil if all named nodes are Ready.
-func (a *Access) NodesReady(ctx context.Context, names ...string) error {
+func (a *Client) NodesReady(ctx context.Context, names ...string) error {
 	if a.snapshot == nil { // the named nodes may be few
 		api, err := a.API(ctx)
 		if err != nil {
@@ -86,7 +86,7 @@ func (a *Access) NodesReady(ctx context.Context, names ...string) error {
 }
 
 // ObserveNode compares a Node with the wanted one.
-func (a *Access) ObserveNode(ctx context.Context, want kube.Node) (kube.Observation, error) {
+func (a *Client) ObserveNode(ctx context.Context, want kube.Node) (kube.Observation, error) {
 	if a.snapshot == nil { // read only this node
 		api, err := a.API(ctx)
 		if err != nil {
@@ -104,7 +104,7 @@ func (a *Access) ObserveNode(ctx context.Context, want kube.Node) (kube.Observat
 // Unverified reports whether a node that drover created has not been verified yet, and whether it is
 // excluded from service addresses until then. A Node that does not exist counts as unverified,
 // because it is about to be created.
-func (a *Access) Unverified(ctx context.Context, name string) (unverified, excluded bool, err error) {
+func (a *Client) Unverified(ctx context.Context, name string) (unverified, excluded bool, err error) {
 	var nodes kube.Nodes
 	if a.snapshot == nil { // read only this node
 		api, err := a.API(ctx)
@@ -119,11 +119,11 @@ func (a *Access) Unverified(ctx context.Context, name string) (unverified, exclu
 }
 
 // NodeStates returns the states of all nodes.
-func (a *Access) NodeStates(ctx context.Context) ([]kube.NodeState, error) {
+func (a *Client) NodeStates(ctx context.Context) ([]kube.NodeState, error) {
 	nodes, err := a.allNodes(ctx)
 	return nodes.States(), err
 }
 
-func (a *Access) allNodes(ctx context.Context) (kube.Nodes, error) {
+func (a *Client) allNodes(ctx context.Context) (kube.Nodes, error) {
 	return Query(ctx, a, "nodes", func(ctx context.Context, api *kube.Client) (kube.Nodes, error) { return api.Nodes(ctx) })
 }

@@ -99,7 +99,7 @@ func sameTwice(t *testing.T, once, again []resource.Resource) {
 
 // leave puts files of a run with another trust bundle on the first master: two files and a
 // certificate.
-func leave(t *testing.T, world resource.Seen, rs []resource.Resource, bundle *trust.Bundle) {
+func leave(t *testing.T, world resource.Observation, rs []resource.Resource, bundle *trust.Bundle) {
 	t.Helper()
 	master := firstMaster(rs)
 	snap := world.Hosts[master]

@@ -50,7 +50,7 @@ func unanswered(host string, f5 inventory.BigIP, signed bool) string {
 
 // unansweredPeers lists the peers that do not answer hosts whose calico-node is not ready. calico-node
 // is not ready while one of its BGP sessions is down.
-func (b *builder) unansweredPeers(ctx context.Context, w resource.World) string {
+func (b *builder) unansweredPeers(ctx context.Context, w resource.Env) string {
 	api, err := w.Cluster.API(ctx)
 	if err != nil {
 		return ""
@@ -63,7 +63,7 @@ func (b *builder) unansweredPeers(ctx context.Context, w resource.World) string 
 	return strings.Join(out, "\n")
 }
 
-func (b *builder) peersWithoutAnswer(ctx context.Context, w resource.World, name string) (out []string) {
+func (b *builder) peersWithoutAnswer(ctx context.Context, w resource.Env, name string) (out []string) {
 	shell, err := w.Host(name)
 	if err != nil {
 		return nil
@@ -103,7 +103,7 @@ type blockage struct {
 
 // explain returns why sessions and routes are not as wanted. The error is permanent if connections get no
 // answer in both directions.
-func (p *blockage) explain(ctx context.Context, w resource.World, found []bgp.Finding) error {
+func (p *blockage) explain(ctx context.Context, w resource.Env, found []bgp.Finding) error {
 	var down []inventory.Host
 	for _, f := range found {
 		if h, named := p.c.Host(f.Host); named && f.Kind == bgp.SessionDown {
@@ -139,7 +139,7 @@ func (p *blockage) explain(ctx context.Context, w resource.World, found []bgp.Fi
 }
 
 // ask reads the state of the sessions on hosts.
-func (p *blockage) ask(ctx context.Context, w resource.World, down []inventory.Host) {
+func (p *blockage) ask(ctx context.Context, w resource.Env, down []inventory.Host) {
 	p.words = nil
 	silent := 0
 	for _, h := range down {
@@ -166,7 +166,7 @@ func (p *blockage) ask(ctx context.Context, w resource.World, down []inventory.H
 // bothWays reports whether the BIG-IP gets no answer from the hosts either. One direction is enough for a
 // session. The test proves nothing with a BGP password, because hosts only answer signed connections,
 // and where the BIG-IP's own system reaches no other host either, as with self IPs in another route domain.
-func (p *blockage) bothWays(ctx context.Context, w resource.World, down []inventory.Host) bool {
+func (p *blockage) bothWays(ctx context.Context, w resource.Env, down []inventory.Host) bool {
 	shell, err := w.Host(p.f5.Name)
 	dialer, able := shell.(reach.Host)
 	if err != nil || !able || p.signed {

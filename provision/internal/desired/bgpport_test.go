@@ -42,7 +42,7 @@ func TestPeersWithoutAnAnswer(t *testing.T) {
 		BigIPs:    []inventory.BigIP{{Name: "f5-b", PeerAddress: netip.MustParseAddr("10.90.0.6"), Manage: inventory.ManageSSH}},
 	}}}
 	text := birdSays("start  16:59:01    Connect") + "Mesh_10_90_0_21 BGP      master   start  16:59:01    Connect\n"
-	w := resource.World{Hosts: map[string]host.Writer{"n2": shell{func() (string, error) { return text, nil }}}}
+	w := resource.Env{Hosts: map[string]host.Writer{"n2": shell{func() (string, error) { return text, nil }}}}
 	got := b.peersWithoutAnswer(t.Context(), w, "n2")
 	for i, want := range []string{"f5-b (10.90.0.6)", "n1 (10.90.0.21)"} {
 		if len(got) != 2 || !strings.HasPrefix(got[i], "n2 cannot open TCP 179 of "+want) {
@@ -77,7 +77,7 @@ func TestSessionsWhosePortIsBlocked(t *testing.T) {
 				n2 := inventory.Host{Name: "n2", Address: netip.MustParseAddr("10.90.0.22")}
 				f5 := inventory.BigIP{Name: "f5-b", PeerAddress: netip.MustParseAddr("10.90.0.6"), Manage: inventory.ManageSSH}
 				p := blockage{c: &inventory.Cluster{KubeNodes: []inventory.Host{n1, n2}}, f5: f5, signed: c.signed}
-				w := resource.World{Hosts: map[string]host.Writer{
+				w := resource.Env{Hosts: map[string]host.Writer{
 					"n2": shell{func() (string, error) { return c.bird, nil }}, "f5-b": farEnd{said: c.far, cut: c.cut},
 				}}
 				start, told := time.Now(), time.Duration(0)

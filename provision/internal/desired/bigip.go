@@ -91,7 +91,7 @@ func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 	return resource.Step{
 		ID: NeighborsID(f5.Name), Needs: b.Drained,
 		Want: plan.State{"configuration": "as wanted"},
-		ReadState: func(_ context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			want := peering
 			if !b.NewCluster() { // each plan of a new cluster has another UID
 				want.UID = b.Bundle.UID()
@@ -115,7 +115,7 @@ func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 			}
 			return plan.State{"configuration": "missing: " + strings.Join(trimmed, ", ")}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			shell, err := w.Host(f5.Name)
 			if err != nil {
 				return err
@@ -156,7 +156,7 @@ func missingConfig(seen facts.Snapshot, want bgp.Peering) ([]string, error) {
 
 // markExcluded marks the neighbors that are excluded from service addresses by a label of their Node, so
 // that no announcements are expected from them.
-func markExcluded(ctx context.Context, access *cluster.Access, p bgp.Peering) error {
+func markExcluded(ctx context.Context, access *cluster.Client, p bgp.Peering) error {
 	states, err := access.NodeStates(ctx)
 	if err != nil {
 		return err
@@ -198,7 +198,7 @@ const sessionLimit = 4 * time.Minute
 // sessions waits until the BIG-IP has sessions with all hosts that can be reached, and the expected
 // routes.
 func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
-	look := func(ctx context.Context, access *cluster.Access, snap facts.Snapshot) ([]bgp.Finding, error) {
+	look := func(ctx context.Context, access *cluster.Client, snap facts.Snapshot) ([]bgp.Finding, error) {
 		blocks, err := access.Blocks(ctx)
 		if err != nil {
 			return nil, err
@@ -227,7 +227,7 @@ func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 	return resource.Step{
 		ID: plan.NewID(f5.Name, "bgp", "sessions"), Needs: needs,
 		Want: plan.State{"sessions and routes": "as wanted"}, Condition: true,
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			found, err := look(ctx, seen.Cluster, seen.Hosts[f5.Name])
 			if errors.Is(err, cluster.ErrNoCluster) {
 				return nil, err
@@ -240,7 +240,7 @@ func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 			}
 			return plan.State{"sessions and routes": "as wanted"}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			shell, err := w.Host(f5.Name)
 			if err != nil {
 				return err

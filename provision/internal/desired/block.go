@@ -26,7 +26,7 @@ import (
 )
 
 // testPodsByNode returns the nodes that have a test pod, from a run that is in progress or was interrupted.
-func testPodsByNode(ctx context.Context, access *cluster.Access) (map[string]bool, error) {
+func testPodsByNode(ctx context.Context, access *cluster.Client) (map[string]bool, error) {
 	return cluster.Query(ctx, access, "proofs", func(ctx context.Context, api *kube.Client) (map[string]bool, error) {
 		pods, err := api.Owned(ctx, schema.GroupKind{Kind: "Pod"})
 		on := map[string]bool{}
@@ -55,7 +55,7 @@ func (b *builder) verifyNode(h inventory.Host, needs []plan.ID) resource.Step {
 	_, replaced := b.Former[h.Name]
 	return resource.Step{
 		ID: verifyNodeID(h), Needs: needs, Want: plan.State{"block": "there"},
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			if replaced && !proven {
 				return nil, nil // an existing block belongs to the previous machine
 			}
@@ -84,7 +84,7 @@ func (b *builder) verifyNode(h inventory.Host, needs []plan.ID) resource.Step {
 			}
 			return state, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			api, err := w.Cluster.API(ctx)
 			if err != nil {
 				return err
@@ -135,7 +135,7 @@ func (b *builder) verifyNeeds(h inventory.Host) []plan.ID {
 }
 
 // ready waits until a node is Ready.
-func ready(ctx context.Context, w resource.World, name string) error {
+func ready(ctx context.Context, w resource.Env, name string) error {
 	return wait.For(ctx, wait.Condition{
 		What: name + " to be Ready", Limit: readyLimit, Every: time.Second,
 		Check: func(ctx context.Context) error { return w.Cluster.NodesReady(ctx, name) },
@@ -162,7 +162,7 @@ const answerLimit = 2 * time.Minute
 // waitForAnswer waits until a test pod answers a master, which is another node. A refused connection
 // counts as an answer. If a network policy could block the connection, the test is skipped with a
 // remark.
-func waitForAnswer(ctx context.Context, w resource.World, pod *unstructured.Unstructured) error {
+func waitForAnswer(ctx context.Context, w resource.Env, pod *unstructured.Unstructured) error {
 	if len(w.Cluster.Masters) == 0 {
 		return errors.New("no master is connected")
 	}

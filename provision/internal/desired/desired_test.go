@@ -81,8 +81,8 @@ func manifest(t *testing.T) []byte {
 }
 
 // seen returns the observation of new hosts without a cluster.
-func seen(rs []resource.Resource) resource.Seen {
-	s := resource.Seen{Hosts: map[string]facts.Snapshot{}, Cluster: &cluster.Access{}}
+func seen(rs []resource.Resource) resource.Observation {
+	s := resource.Observation{Hosts: map[string]facts.Snapshot{}, Cluster: &cluster.Client{}}
 	for _, r := range rs {
 		snap := facts.Snapshot{Units: map[string]facts.Unit{}}
 		for _, u := range r.Scope().Units {
@@ -105,7 +105,7 @@ func planOf(t *testing.T, rs []resource.Resource) plan.Plan {
 	return planIn(t, rs, seen(rs))
 }
 
-func planIn(t *testing.T, rs []resource.Resource, world resource.Seen) plan.Plan {
+func planIn(t *testing.T, rs []resource.Resource, world resource.Observation) plan.Plan {
 	t.Helper()
 	var items []plan.Item
 	have := map[plan.ID]plan.State{}
@@ -225,7 +225,7 @@ func TestANoteThatTellsLessIsCompleted(t *testing.T) {
 		}
 		note := r.(resource.Step)
 		look := func(text string) plan.State {
-			state, err := note.ReadState(t.Context(), resource.Seen{Hosts: map[string]facts.Snapshot{
+			state, err := note.ReadState(t.Context(), resource.Observation{Hosts: map[string]facts.Snapshot{
 				"kube-node-1": {Texts: map[string]string{membership.Path: text}},
 			}})
 			if err != nil {
@@ -234,7 +234,7 @@ func TestANoteThatTellsLessIsCompleted(t *testing.T) {
 			return state
 		}
 		machine := hosttest.New(t, "kube-node-1")
-		if err := note.Perform(t.Context(), resource.World{Hosts: map[string]host.Writer{"kube-node-1": machine}}, plan.Change{}); err != nil {
+		if err := note.Perform(t.Context(), resource.Env{Hosts: map[string]host.Writer{"kube-node-1": machine}}, plan.Change{}); err != nil {
 			t.Fatal(err)
 		}
 		whole := string(machine.State().Files[membership.Path].Content)

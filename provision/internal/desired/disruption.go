@@ -12,21 +12,21 @@ import (
 )
 
 // canStopEtcd checks that etcd keeps its quorum without the member on a master.
-func canStopEtcd(master string) func(context.Context, resource.World) error {
-	return func(ctx context.Context, w resource.World) error {
+func canStopEtcd(master string) func(context.Context, resource.Env) error {
+	return func(ctx context.Context, w resource.Env) error {
 		return waitForReplicas(ctx, func(ctx context.Context) error { return w.Cluster.CanStopEtcd(ctx, master) })
 	}
 }
 
 // canStopAPIServer checks that another API server is ready.
-func (b *builder) canStopAPIServer(master string) func(context.Context, resource.World) error {
+func (b *builder) canStopAPIServer(master string) func(context.Context, resource.Env) error {
 	var others []string
 	for _, m := range b.Cluster.KubeMasters {
 		if m.Name != master {
 			others = append(others, m.Name)
 		}
 	}
-	return func(ctx context.Context, w resource.World) error {
+	return func(ctx context.Context, w resource.Env) error {
 		return waitForReplicas(ctx, func(ctx context.Context) error { return w.Cluster.CanStopAPIServer(ctx, master, others) })
 	}
 }

@@ -19,18 +19,18 @@ import (
 const maxExplained = 3
 
 // explainer returns details about one thing, or "".
-type explainer = func(ctx context.Context, w resource.World) string
+type explainer = func(ctx context.Context, w resource.Env) string
 
 // both joins the details of two explainers.
 func both(one, other explainer) explainer {
-	return func(ctx context.Context, w resource.World) string {
+	return func(ctx context.Context, w resource.Env) string {
 		return strings.TrimSpace(one(ctx, w) + "\n" + other(ctx, w))
 	}
 }
 
 // unit describes a unit on a host.
 func (b *builder) unit(host, name string) explainer {
-	return func(ctx context.Context, w resource.World) string {
+	return func(ctx context.Context, w resource.Env) string {
 		for _, r := range b.out {
 			if u, ok := r.(resource.Unit); ok && u.Host == host && u.Name == name {
 				return u.Evidence(ctx, w)
@@ -41,8 +41,8 @@ func (b *builder) unit(host, name string) explainer {
 }
 
 // masters describes a unit on the masters that are not healthy.
-func (b *builder) masters(unit string, well func(a *cluster.Access, ctx context.Context, master string) error) explainer {
-	return func(ctx context.Context, w resource.World) string {
+func (b *builder) masters(unit string, well func(a *cluster.Client, ctx context.Context, master string) error) explainer {
+	return func(ctx context.Context, w resource.Env) string {
 		var out []string
 		for _, m := range b.hosts(b.Cluster.KubeMasters) {
 			if len(out) < maxExplained && well(w.Cluster, ctx, m.Name) != nil {
@@ -56,7 +56,7 @@ func (b *builder) masters(unit string, well func(a *cluster.Access, ctx context.
 func (b *builder) kubeletOf(h inventory.Host) explainer { return b.unit(h.Name, manifests.KubeletUnit) }
 
 // unreadyNodes describes the kubelet and Calico on nodes that are not Ready.
-func (b *builder) unreadyNodes(ctx context.Context, w resource.World) string {
+func (b *builder) unreadyNodes(ctx context.Context, w resource.Env) string {
 	api, err := w.Cluster.API(ctx)
 	if err != nil {
 		return ""
@@ -80,7 +80,7 @@ func CalicoNode() kube.Key {
 
 // pods describes pods that are not ready.
 func pods(keys ...kube.Key) explainer {
-	return func(ctx context.Context, w resource.World) string {
+	return func(ctx context.Context, w resource.Env) string {
 		api, err := w.Cluster.API(ctx)
 		if err != nil {
 			return ""

@@ -24,14 +24,14 @@ type Former struct {
 func (b *builder) removeFormerNode(j *Joiner, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: formerNodeID(j.Name), Needs: needs,
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			there, err := isFormerNode(ctx, seen.Cluster, j.Name, j.FormerNode)
 			if !there || err != nil {
 				return nil, err
 			}
 			return plan.State{"node": "of the previous machine"}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			there, err := isFormerNode(ctx, w.Cluster, j.Name, j.FormerNode)
 			if !there || err != nil {
 				return err
@@ -46,7 +46,7 @@ func (b *builder) removeFormerNode(j *Joiner, needs ...plan.ID) resource.Step {
 }
 
 // isFormerNode reports whether a Node still is that of the previous machine.
-func isFormerNode(ctx context.Context, access *cluster.Access, name, uid string) (bool, error) {
+func isFormerNode(ctx context.Context, access *cluster.Client, name, uid string) (bool, error) {
 	api, err := access.API(ctx)
 	if err != nil {
 		return false, err
@@ -61,7 +61,7 @@ func isFormerNode(ctx context.Context, access *cluster.Access, name, uid string)
 }
 
 // formerNodesGone returns an error while the Node of a previous machine exists.
-func (b *builder) formerNodesGone(ctx context.Context, access *cluster.Access) error {
+func (b *builder) formerNodesGone(ctx context.Context, access *cluster.Client) error {
 	for _, name := range slices.Sorted(maps.Keys(b.Former)) {
 		former, err := isFormerNode(ctx, access, name, b.Former[name].UID)
 		if err == nil && former {
@@ -78,7 +78,7 @@ func (b *builder) formerNodesGone(ctx context.Context, access *cluster.Access) e
 func ignoreFormerNode(s resource.Step, name string, f Former) resource.Step {
 	s.Needs = slices.Concat(s.Needs, f.Gone)
 	look := s.ReadState
-	s.ReadState = func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+	s.ReadState = func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 		former, err := isFormerNode(ctx, seen.Cluster, name, f.UID)
 		if former || err != nil {
 			return nil, err

@@ -28,14 +28,14 @@ func (b *builder) images(h inventory.Host, containerd plan.ID) resource.Step {
 		ID: plan.NewID(h.Name, "images", "network"), Needs: []plan.ID{containerd},
 		Want: plan.State{"images": "pulled"}, IsLarge: true,
 		Reads: facts.Scope{Paths: []string{kubeletClientCert}},
-		ReadState: func(_ context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			// On a node that has joined, the kubelet pulls them.
 			if _, joined := seen.Hosts[h.Name].Files[kubeletClientCert]; !joined && !tried {
 				return nil, nil
 			}
 			return plan.State{"images": "pulled"}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			out, err := w.Host(h.Name)
 			if err != nil {
 				return err

@@ -52,7 +52,7 @@ func TestContainerdRunsOnWithTheSamePauseImage(t *testing.T) {
 	}
 	for what, content := range map[string][]byte{"its tag": tagged.Content, "its digest": locked.Content} {
 		there := facts.Snapshot{Files: map[string]facts.File{locked.Path: {SHA256: digest(content), Mode: 0o644, Owner: "root:root"}}}
-		have, err := locked.Observe(t.Context(), resource.Seen{Hosts: map[string]facts.Snapshot{"n": there}})
+		have, err := locked.Observe(t.Context(), resource.Observation{Hosts: map[string]facts.Snapshot{"n": there}})
 		if d := cmp.Diff(locked.Item().Want, have); err != nil || d != "" {
 			t.Errorf("a host that has it by %s is changed: %v %s", what, err, d)
 		}

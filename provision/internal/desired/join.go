@@ -34,7 +34,7 @@ func (b *builder) etcdJoin(h inventory.Host) resource.Step {
 		ID:    plan.NewID(h.Name, "etcd", "beginning"),
 		Want:  plan.State{"member": "can start"},
 		Reads: facts.Scope{Paths: []string{etcdMemberDir, manifests.EtcdJoinPath}},
-		ReadState: func(_ context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			snap := seen.Hosts[h.Name]
 			_, made := snap.Dirs[etcdMemberDir]
 			if made || written != "" && snap.Files[manifests.EtcdJoinPath].SHA256 == written {
@@ -42,7 +42,7 @@ func (b *builder) etcdJoin(h inventory.Host) resource.Step {
 			}
 			return nil, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			join, err := b.initialMembers(ctx, w, h)
 			if err != nil {
 				return err
@@ -62,7 +62,7 @@ func (b *builder) etcdJoin(h inventory.Host) resource.Step {
 }
 
 // initialMembers returns the initial cluster settings of a member without data.
-func (b *builder) initialMembers(ctx context.Context, w resource.World, h inventory.Host) (manifests.EtcdJoin, error) {
+func (b *builder) initialMembers(ctx context.Context, w resource.Env, h inventory.Host) (manifests.EtcdJoin, error) {
 	if j := b.joiner(h.Name); j != nil {
 		return b.joinOf(ctx, w, h, j)
 	}
@@ -90,7 +90,7 @@ func (b *builder) finishEtcdJoin(h inventory.Host, unit plan.ID) resource.Step {
 	s.Reads.Paths = append(s.Reads.Paths, manifests.EtcdJoinPath)
 	s.Want["beginning"] = "over"
 	look, perform := s.ReadState, s.Perform
-	s.ReadState = func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+	s.ReadState = func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 		state, err := look(ctx, seen)
 		if state == nil || err != nil {
 			return state, err
@@ -101,7 +101,7 @@ func (b *builder) finishEtcdJoin(h inventory.Host, unit plan.ID) resource.Step {
 		}
 		return state, nil
 	}
-	s.Perform = func(ctx context.Context, w resource.World, c plan.Change) error {
+	s.Perform = func(ctx context.Context, w resource.Env, c plan.Change) error {
 		if err := perform(ctx, w, c); err != nil {
 			return err
 		}
@@ -124,7 +124,7 @@ func (b *builder) membership(h inventory.Host) resource.Step {
 		ID:    membershipID(b.Cluster, h),
 		Want:  plan.State{"cluster": "this one", "settings": "noted"},
 		Reads: facts.Scope{Paths: []string{membership.Path}},
-		ReadState: func(_ context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			text, ok := seen.Hosts[h.Name].Texts[membership.Path]
 			if !ok {
 				return nil, nil
@@ -139,7 +139,7 @@ func (b *builder) membership(h inventory.Host) resource.Step {
 			}
 			return state, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			out, err := w.Host(h.Name)
 			if err != nil {
 				return err
@@ -172,7 +172,7 @@ func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, j
 		ID: plan.NewID(h.Name, "kubelet", "join"), Needs: needs,
 		Reads: facts.Scope{Paths: []string{kubeletClientCert, kubeletServerCert, manifests.KubeletKubeconfig}},
 		Want:  plan.State{"kubelet": "can join"},
-		ReadState: func(_ context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			for _, path := range []string{kubeletClientCert, kubeletServerCert, manifests.KubeletKubeconfig} {
 				if _, there := seen.Hosts[h.Name].Files[path]; !there {
 					return nil, nil
@@ -180,7 +180,7 @@ func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, j
 			}
 			return plan.State{"kubelet": "can join"}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			files, err := b.credentials(h)
 			if err != nil {
 				return err
@@ -242,7 +242,7 @@ func (b *builder) credentials(h inventory.Host) ([]host.File, error) {
 }
 
 // restartKubelet restarts a kubelet if it is running.
-func restartKubelet(ctx context.Context, w resource.World, h inventory.Host) error {
+func restartKubelet(ctx context.Context, w resource.Env, h inventory.Host) error {
 	out, err := w.Host(h.Name)
 	if err != nil {
 		return err
@@ -251,7 +251,7 @@ func restartKubelet(ctx context.Context, w resource.World, h inventory.Host) err
 	return err
 }
 
-func remove(ctx context.Context, w resource.World, hostname, path string) error {
+func remove(ctx context.Context, w resource.Env, hostname, path string) error {
 	out, err := w.Host(hostname)
 	if err != nil {
 		return err

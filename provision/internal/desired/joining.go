@@ -86,14 +86,14 @@ func (b *builder) joinEtcd(h inventory.Host, j *Joiner, ready []plan.ID) {
 func (b *builder) addLearner(h inventory.Host, j *Joiner, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: learnerID(h.Name), Needs: needs, Want: plan.State{"member": "known"},
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			m, err := voting.Member(ctx, seen, j.at(h))
 			if m == nil || err != nil {
 				return nil, err
 			}
 			return plan.State{"member": "known"}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			return voting.RetryUntilDone(ctx, w, "etcd to accept "+h.Name+" as a learner", voting.ChangeLimit, func(ctx context.Context, c *etcd.Client) error {
 				_, err := c.AddLearner(ctx, manifests.EtcdPeerURL(h.Address))
 				return err
@@ -106,7 +106,7 @@ func (b *builder) addLearner(h inventory.Host, j *Joiner, needs ...plan.ID) reso
 func (b *builder) promote(h inventory.Host, j *Joiner) resource.Step {
 	return resource.Step{
 		ID: voteID(h.Name), Needs: []plan.ID{resource.UnitID(h.Name, manifests.EtcdUnit)}, Want: plan.State{"vote": "has one"},
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			m, err := voting.Member(ctx, seen, j.at(h))
 			if m == nil || err != nil {
 				return nil, err
@@ -116,7 +116,7 @@ func (b *builder) promote(h inventory.Host, j *Joiner) resource.Step {
 			}
 			return plan.State{"vote": "has one"}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			return voting.RetryUntilDone(ctx, w, "etcd on "+h.Name+" to catch up and get its vote", catchUpLimit, func(ctx context.Context, c *etcd.Client) error {
 				members, err := c.Agreed(ctx)
 				if err != nil {
@@ -149,7 +149,7 @@ func (j *Joiner) at(h inventory.Host) func(etcd.Member) bool {
 
 // joinOf returns the initial cluster settings of a joining member. They must list exactly the
 // current members, or etcd refuses to start.
-func (b *builder) joinOf(ctx context.Context, w resource.World, h inventory.Host, j *Joiner) (manifests.EtcdJoin, error) {
+func (b *builder) joinOf(ctx context.Context, w resource.Env, h inventory.Host, j *Joiner) (manifests.EtcdJoin, error) {
 	join := manifests.EtcdJoin{Token: b.etcdToken(), Members: map[string]netip.Addr{}}
 	members, err := w.Cluster.EtcdQuorumMembers(ctx)
 	if err != nil {

@@ -136,7 +136,7 @@ func TestNodeAfterTheFormer(t *testing.T) {
 	n.has(t, "cluster/node:kube-node-1", gone, true)
 	n.has(t, "kube-node-1/kubelet:join", gone, true)
 	step := newBuilder(Inputs{Former: in.Former}).verifyNode(inventory.Host{Name: "kube-node-1"}, nil)
-	if state, err := step.ReadState(t.Context(), resource.Seen{}); state != nil || err != nil {
+	if state, err := step.ReadState(t.Context(), resource.Observation{}); state != nil || err != nil {
 		t.Errorf("it is proven by %v, %v", state, err)
 	}
 }

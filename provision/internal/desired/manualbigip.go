@@ -38,7 +38,7 @@ func (b *builder) session(h inventory.Host, f5 inventory.BigIP, needs []plan.ID)
 	return resource.Step{
 		ID: sessionID(h, f5), Needs: needs, OnlyWaits: true, Condition: true, Reads: facts.Scope{BIRD: true},
 		Want: plan.State{what: string(bgp.Established)},
-		ReadState: func(_ context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			text := seen.Hosts[h.Name].BIRD
 			if text == "" { // BIRD is not running, as on a new host
 				return nil, nil
@@ -49,7 +49,7 @@ func (b *builder) session(h inventory.Host, f5 inventory.BigIP, needs []plan.ID)
 			}
 			return plan.State{what: state}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			shell, err := w.Host(h.Name)
 			if err != nil {
 				return err

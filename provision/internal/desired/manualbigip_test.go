@@ -206,7 +206,7 @@ func TestWaitingForTheSession(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
 			h := shell{func() (string, error) { return says(time.Since(start)) }}
-			w := resource.World{Hosts: map[string]host.Writer{"n2": h}, Waiting: func(s string) { messages = append(messages, s) }}
+			w := resource.Env{Hosts: map[string]host.Writer{"n2": h}, Waiting: func(s string) { messages = append(messages, s) }}
 			err = step.Apply(t.Context(), w, plan.Change{})
 			took = time.Since(start)
 		})

@@ -197,14 +197,14 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 	step := resource.Step{
 		ID: nodeID(h), Needs: []plan.ID{resource.GateID(gateAPI)},
 		Want: plan.State{"fields": "as wanted"}, Content: resource.ContentOf(want),
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			o, err := seen.Cluster.ObserveNode(ctx, want)
 			if err != nil {
 				return nil, err
 			}
 			return resource.ObjectState(o)
 		},
-		Perform: func(ctx context.Context, w resource.World, c plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, c plan.Change) error {
 			want := want
 			want.Excluded = !b.NewCluster() // a new cluster has no clients yet
 			err := wait.For(ctx, wait.Condition{
@@ -234,7 +234,7 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 
 // restartIfActive restarts a kubelet that was running without a Node, for example on a host that was
 // removed while it was down. It would otherwise look for its Node only every two minutes.
-func restartIfActive(ctx context.Context, w resource.World, h inventory.Host) error {
+func restartIfActive(ctx context.Context, w resource.Env, h inventory.Host) error {
 	out, err := w.Host(h.Name)
 	if err != nil {
 		return err

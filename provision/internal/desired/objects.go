@@ -138,7 +138,7 @@ func (b *builder) workloads(needs []plan.ID) {
 			there = append(there, h.Name)
 		}
 	}
-	rolledOut := func(ctx context.Context, c *cluster.Access) error {
+	rolledOut := func(ctx context.Context, c *cluster.Client) error {
 		api, err := c.API(ctx)
 		if err != nil {
 			return err
@@ -146,7 +146,7 @@ func (b *builder) workloads(needs []plan.ID) {
 		return api.RolledOut(ctx, away, keys...)
 	}
 	b.add(resource.Gate{Name: gateWorkloads, What: "Calico and CoreDNS to run everywhere", Limit: 5 * time.Minute, Needs: needs,
-		Check: rolledOut, Anew: afterHeartbeats(there, leaseVersions, func(ctx context.Context, c *cluster.Access) error {
+		Check: rolledOut, Anew: afterHeartbeats(there, leaseVersions, func(ctx context.Context, c *cluster.Client) error {
 			if err := rolledOut(ctx, c); err != nil {
 				return err
 			}

@@ -16,12 +16,12 @@ import (
 // plan was made while the API did not answer, a node's state only counts after a new heartbeat.
 
 // check returns nil if the cluster meets a condition.
-type check = func(ctx context.Context, c *cluster.Access) error
+type check = func(ctx context.Context, c *cluster.Client) error
 
 // readLeases returns the version of each node's lease, which changes with every heartbeat.
-type readLeases = func(ctx context.Context, c *cluster.Access) (map[string]string, error)
+type readLeases = func(ctx context.Context, c *cluster.Client) (map[string]string, error)
 
-func leaseVersions(ctx context.Context, c *cluster.Access) (map[string]string, error) {
+func leaseVersions(ctx context.Context, c *cluster.Client) (map[string]string, error) {
 	api, err := c.API(ctx)
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func afterHeartbeats(nodes []string, read readLeases, then check) func() check {
 		var first map[string]string
 		var readAt time.Time
 		silent := nodes
-		return func(ctx context.Context, c *cluster.Access) error {
+		return func(ctx context.Context, c *cluster.Client) error {
 			if len(silent) > 0 && time.Since(readAt) >= leaseInterval {
 				now, err := read(ctx, c)
 				if err != nil {
@@ -60,7 +60,7 @@ func afterHeartbeats(nodes []string, read readLeases, then check) func() check {
 }
 
 // podsReady returns an error if a pod of these workloads is not ready on a node that can be reached.
-func podsReady(ctx context.Context, c *cluster.Access, away []string, keys []kube.Key) error {
+func podsReady(ctx context.Context, c *cluster.Client, away []string, keys []kube.Key) error {
 	api, err := c.API(ctx)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 func TestANodeThatIsSilentSinceAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		renewed := map[string]time.Time{} // when each node renews its lease
-		read := func(context.Context, *cluster.Access) (map[string]string, error) {
+		read := func(context.Context, *cluster.Client) (map[string]string, error) {
 			versions := map[string]string{"n1": "before", "n2": "before"}
 			for node, at := range renewed {
 				if !time.Now().Before(at) {
@@ -26,11 +26,11 @@ func TestANodeThatIsSilentSinceAnOutage(t *testing.T) {
 			}
 			return versions, nil
 		}
-		ready := func(context.Context, *cluster.Access) error { return nil } // as the API reports
+		ready := func(context.Context, *cluster.Client) error { return nil } // as the API reports
 		gate := resource.Gate{Name: gateNodes, What: "all nodes to be Ready", Limit: readyLimit, Check: ready, Anew: afterHeartbeats([]string{"n1", "n2"}, read, ready)}
 		apply := func(a plan.Action) (time.Duration, error) {
 			start := time.Now()
-			err := gate.Apply(t.Context(), resource.World{}, plan.Change{Action: a})
+			err := gate.Apply(t.Context(), resource.Env{}, plan.Change{Action: a})
 			return time.Since(start), err
 		}
 		if took, err := apply(plan.Create); err != nil || took > time.Second {

@@ -54,8 +54,8 @@ func resetPolicies(h inventory.Host) string {
 
 // canRestartKubelet checks whether a kubelet may restart. With a changed policy, it may only if no pods
 // run on the node.
-func canRestartKubelet(h inventory.Host) func(context.Context, resource.World) error {
-	return func(ctx context.Context, w resource.World) error {
+func canRestartKubelet(h inventory.Host) func(context.Context, resource.Env) error {
+	return func(ctx context.Context, w resource.Env) error {
 		on, err := w.Host(h.Name)
 		if err != nil {
 			return err

@@ -67,13 +67,13 @@ func (b *builder) requirePreviousDown(h inventory.Host, j *Joiner, needs ...plan
 	want := plan.State{"heard": "nothing"}
 	return resource.Step{
 		ID: plan.NewID(plan.ClusterHost, "former-silent", h.Name), Needs: needs, Want: want,
-		ReadState: func(context.Context, resource.Seen) (plan.State, error) {
+		ReadState: func(context.Context, resource.Observation) (plan.State, error) {
 			if !quiet {
 				return nil, nil
 			}
 			return want, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			err := waitForSilence(ctx, h.Name, w.Waiting, func(ctx context.Context) error { return j.checkPrevious(ctx, w.Cluster, h) })
 			quiet = err == nil
 			return err
@@ -82,7 +82,7 @@ func (b *builder) requirePreviousDown(h inventory.Host, j *Joiner, needs ...plan
 }
 
 // checkPrevious checks the previous machine once.
-func (j *Joiner) checkPrevious(ctx context.Context, access *cluster.Access, h inventory.Host) error {
+func (j *Joiner) checkPrevious(ctx context.Context, access *cluster.Client, h inventory.Host) error {
 	s, err := access.EtcdStatus(ctx)
 	if err != nil {
 		return err

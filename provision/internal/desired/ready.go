@@ -15,8 +15,8 @@ import (
 )
 
 // apiReady checks one master's API server after each start.
-func apiReady(master string) func(context.Context, resource.World, plan.Action) func(context.Context) error {
-	return func(_ context.Context, w resource.World, _ plan.Action) func(context.Context) error {
+func apiReady(master string) func(context.Context, resource.Env, plan.Action) func(context.Context) error {
+	return func(_ context.Context, w resource.Env, _ plan.Action) func(context.Context) error {
 		return func(ctx context.Context) error { return w.Cluster.Ready(ctx, master) }
 	}
 }
@@ -25,8 +25,8 @@ func apiReady(master string) func(context.Context, resource.World, plan.Action) 
 // of a minute after its kubelet has stopped, so the check waits for a new heartbeat. A kubelet that
 // joins is not checked: its node becomes Ready later, with Calico, and a gate waits for that. With asBefore, a node
 // that was not Ready before the restart need not be Ready after it.
-func nodeReady(node string, joining func() bool, asBefore bool) func(context.Context, resource.World, plan.Action) func(context.Context) error {
-	return func(ctx context.Context, w resource.World, a plan.Action) func(context.Context) error {
+func nodeReady(node string, joining func() bool, asBefore bool) func(context.Context, resource.Env, plan.Action) func(context.Context) error {
+	return func(ctx context.Context, w resource.Env, a plan.Action) func(context.Context) error {
 		if a == plan.Create || joining() {
 			return nil
 		}
@@ -87,14 +87,14 @@ func (b *builder) gates() {
 		names = append(names, h.Name)
 	}
 	b.add(resource.Gate{Name: gateEtcd, What: "a quorum of etcd", Limit: 2 * time.Minute, Needs: etcds,
-		Check:   func(ctx context.Context, c *cluster.Access) error { return c.EtcdHealthy(ctx, joining...) },
-		Explain: b.masters(manifests.EtcdUnit, (*cluster.Access).EtcdHealthyOn)})
+		Check:   func(ctx context.Context, c *cluster.Client) error { return c.EtcdHealthy(ctx, joining...) },
+		Explain: b.masters(manifests.EtcdUnit, (*cluster.Client).EtcdHealthyOn)})
 	b.add(resource.Gate{Name: gateAPI, What: "an API server that is ready", Limit: 2 * time.Minute, Needs: apis,
-		Check: func(ctx context.Context, c *cluster.Access) error {
+		Check: func(ctx context.Context, c *cluster.Client) error {
 			_, err := c.API(ctx)
 			return err
-		}, Explain: b.masters(manifests.APIServerUnit, (*cluster.Access).Ready)})
-	ready := func(ctx context.Context, c *cluster.Access) error {
+		}, Explain: b.masters(manifests.APIServerUnit, (*cluster.Client).Ready)})
+	ready := func(ctx context.Context, c *cluster.Client) error {
 		if err := b.formerNodesGone(ctx, c); err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 // includeInServices lets a new node announce service addresses. It then receives connections of
 // clients and forwards them to pods on any node, so it must first have the routes to all other
 // nodes. A route that the masters lack too is not waited for.
-func (b *builder) includeInServices(ctx context.Context, w resource.World, name string) error {
+func (b *builder) includeInServices(ctx context.Context, w resource.Env, name string) error {
 	var nobodys []string
 	err := wait.For(ctx, wait.Condition{
 		What: name + " to have routes to the pods on the other nodes", Limit: answerLimit, Every: time.Second,
@@ -41,7 +41,7 @@ func (b *builder) includeInServices(ctx context.Context, w resource.World, name 
 
 // missingRoutes returns an error if a node lacks a route to a pod network that a master has. Networks to
 // which no master has a route either are returned in nobodys.
-func (b *builder) missingRoutes(ctx context.Context, w resource.World, name string) (nobodys []string, err error) {
+func (b *builder) missingRoutes(ctx context.Context, w resource.Env, name string) (nobodys []string, err error) {
 	states, err := w.Cluster.NodeStates(ctx)
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (b *builder) missingRoutes(ctx context.Context, w resource.World, name stri
 }
 
 // masterRoutes returns the routes of all connected masters.
-func (b *builder) masterRoutes(ctx context.Context, w resource.World) (map[netip.Prefix]bool, error) {
+func (b *builder) masterRoutes(ctx context.Context, w resource.Env) (map[netip.Prefix]bool, error) {
 	all := map[netip.Prefix]bool{}
 	var errs []error
 	for _, m := range w.Cluster.Masters {
@@ -92,7 +92,7 @@ func (b *builder) masterRoutes(ctx context.Context, w resource.World) (map[netip
 }
 
 // podRoutes returns the networks to which BIRD has set routes on a host, including the host's own.
-func podRoutes(ctx context.Context, w resource.World, name string) (map[netip.Prefix]bool, error) {
+func podRoutes(ctx context.Context, w resource.Env, name string) (map[netip.Prefix]bool, error) {
 	shell, err := w.Host(name)
 	if err != nil {
 		return nil, err

@@ -18,8 +18,8 @@ func removeStaleLearner(m etcd.Member, needs ...plan.ID) resource.Step {
 	}
 	step := voting.Removal{ID: voting.RemovalID(at, m.ID), Member: m, What: "a learner that never started"}.Gone(needs...)
 	perform := step.Perform
-	step.Perform = func(ctx context.Context, w resource.World, c plan.Change) error {
-		now, err := voting.Member(ctx, resource.Seen{Cluster: w.Cluster}, func(o etcd.Member) bool { return o.ID == m.ID })
+	step.Perform = func(ctx context.Context, w resource.Env, c plan.Change) error {
+		now, err := voting.Member(ctx, resource.Observation{Cluster: w.Cluster}, func(o etcd.Member) bool { return o.ID == m.ID })
 		if now == nil || err != nil {
 			return err
 		}

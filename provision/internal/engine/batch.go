@@ -87,7 +87,7 @@ func (r *run) writeAll(due []*pendingWrite) {
 	if !seeing {
 		snap, err = r.Look(r.work, name, scope)
 	}
-	seen := resource.Seen{Cluster: r.World.Cluster, Hosts: map[string]facts.Snapshot{name: snap}}
+	seen := resource.Observation{Cluster: r.Env.Cluster, Hosts: map[string]facts.Snapshot{name: snap}}
 	for _, w := range due {
 		if err != nil {
 			w.done <- unreadableState(err)
@@ -104,9 +104,9 @@ func (r *run) send(due []*pendingWrite, glance *resource.InlineProbe) error {
 		files = append(files, w.files...)
 	}
 	name := due[0].node.change.ID.Host()
-	h, err := r.World.Host(name)
+	h, err := r.Env.Host(name)
 	if err != nil {
 		return err
 	}
-	return resource.World{InlineProbe: glance}.WriteLast(r.work, h, files...)
+	return resource.Env{InlineProbe: glance}.WriteLast(r.work, h, files...)
 }

@@ -28,7 +28,7 @@ func (r *run) checkDisruption(c plan.Change) error {
 		r.mu.Unlock()
 	}
 	if guarded, ok := r.Resources[c.ID].(resource.Disruptable); ok && err == nil {
-		err = guarded.CanDisrupt(r.ctx, r.World)
+		err = guarded.CanDisrupt(r.ctx, r.Env)
 	}
 	return err
 }

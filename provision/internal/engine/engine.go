@@ -18,14 +18,14 @@ import (
 // Engine executes plans. Its fields are the environment of a run.
 type Engine struct {
 	Resources map[plan.ID]resource.Resource
-	World     resource.World
+	Env       resource.Env
 	Sink      report.Sink
 	Now       func() time.Time
 	// Look probes a host again, limited to the scope.
 	Look func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
-	// Glance returns a script that probes a host within the scope, or "" if the host needs another
-	// kind of probe. Its output has the format that Look parses. Glance may be nil.
-	Glance func(name string, scope facts.Scope) string
+	// ProbeScript returns a script that probes a host within the scope, or "" if the host needs another
+	// kind of probe. Its output has the format that Look parses. ProbeScript may be nil.
+	ProbeScript func(name string, scope facts.Scope) string
 	// PerHost is the number of changes that may run on a host at once.
 	PerHost int
 	// Grace is how long running changes may take to finish after a stop.
@@ -232,7 +232,7 @@ func (r *run) execute(n *node) report.Outcome {
 		}
 		r.skipDependents(c, err)
 		// Evidence is only added here; later changes on this host refer to this error without it.
-		err = resource.Explained(r.context(c.ID), r.Resources[c.ID], r.World, err)
+		err = resource.Explained(r.context(c.ID), r.Resources[c.ID], r.Env, err)
 		r.emit(report.Event{Kind: kind, ID: c.ID, Action: c.Action, Err: err, Took: took})
 		return report.Outcome{Change: c, Kind: kind, Err: err, Took: took}
 	}
@@ -325,7 +325,7 @@ func (r *run) applyAndVerify(c plan.Change) error {
 	if w, ok := res.(resource.FileSet); ok {
 		return r.write(r.nodes[c.ID], w)
 	}
-	world := r.World
+	world := r.Env
 	world.Waiting = func(text string) {
 		r.emit(report.Event{Kind: report.Waiting, ID: c.ID, Action: c.Action, Text: text})
 	}
@@ -339,7 +339,7 @@ func (r *run) applyAndVerify(c plan.Change) error {
 		return nil
 	}
 	if snap, ok := probeOutput(c.ID.Host(), world.InlineProbe); ok {
-		have, err := res.Observe(r.work, resource.Seen{Cluster: r.World.Cluster, Hosts: map[string]facts.Snapshot{snap.Host: snap}})
+		have, err := res.Observe(r.work, resource.Observation{Cluster: r.Env.Cluster, Hosts: map[string]facts.Snapshot{snap.Host: snap}})
 		return verify(c, have, err)
 	}
 	have, err := r.observeAgain(res, c.ID, world.Waiting)

@@ -50,7 +50,7 @@ type thing struct {
 
 func (t thing) OutOfService(plan.State) bool { return t.idle }
 
-func (t thing) CanDisrupt(context.Context, resource.World) error {
+func (t thing) CanDisrupt(context.Context, resource.Env) error {
 	if time.Now().Before(t.after) {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (t thing) Large() bool          { return t.big }
 func (t thing) Item() plan.Item    { return t.item }
 func (t thing) Scope() facts.Scope { return facts.Scope{} }
 
-func (t thing) Observe(context.Context, resource.Seen) (plan.State, error) {
+func (t thing) Observe(context.Context, resource.Observation) (plan.State, error) {
 	t.w.mu.Lock()
 	defer t.w.mu.Unlock()
 	if t.mute != nil && *t.mute > 0 {
@@ -81,7 +81,7 @@ func (t thing) Observe(context.Context, resource.Seen) (plan.State, error) {
 	return nil, nil
 }
 
-func (t thing) Apply(ctx context.Context, _ resource.World, c plan.Change) error {
+func (t thing) Apply(ctx context.Context, _ resource.Env, c plan.Change) error {
 	t.w.mu.Lock()
 	for _, id := range slices.Concat(c.Needs, c.Triggers) {
 		if !t.w.made[id] && !t.fails {

@@ -16,7 +16,7 @@ import (
 // explained is a thing that explains its failure.
 type explained struct{ thing }
 
-func (explained) Evidence(context.Context, resource.World) string { return "the port is in use" }
+func (explained) Evidence(context.Context, resource.Env) string { return "the port is in use" }
 
 // A failed change has evidence in its error, also when only the result was wrong. A canceled one
 // has not.

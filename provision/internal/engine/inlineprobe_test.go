@@ -39,8 +39,8 @@ func TestOneCommandWritesAndLooks(t *testing.T) {
 		h := quick{hosttest.New(t, "a"), cut}
 		asked := 0
 		r := &run{work: t.Context(), Engine: Engine{
-			World:  resource.World{Hosts: map[string]host.Writer{"a": h}},
-			Glance: func(_ string, scope facts.Scope) string { return scope.Script() },
+			Env:         resource.Env{Hosts: map[string]host.Writer{"a": h}},
+			ProbeScript: func(_ string, scope facts.Scope) string { return scope.Script() },
 			Look: func(context.Context, string, facts.Scope) (facts.Snapshot, error) {
 				asked++
 				return facts.Snapshot{}, nil

@@ -33,10 +33,10 @@ func (r *run) observeAgain(res resource.Resource, id plan.ID, waiting func(strin
 
 // inlineProbe returns a probe that can be appended to the last command of a change.
 func (r *run) inlineProbe(host string, scope facts.Scope) *resource.InlineProbe {
-	if host == plan.ClusterHost || r.Glance == nil {
+	if host == plan.ClusterHost || r.ProbeScript == nil {
 		return nil
 	}
-	script := r.Glance(host, scope)
+	script := r.ProbeScript(host, scope)
 	if script == "" {
 		return nil
 	}
@@ -74,7 +74,7 @@ func verify(c plan.Change, have plan.State, err error) error {
 
 // observe observes a resource again.
 func (r *run) observe(ctx context.Context, res resource.Resource, id plan.ID) (plan.State, error) {
-	seen := resource.Seen{Cluster: r.World.Cluster}
+	seen := resource.Observation{Cluster: r.Env.Cluster}
 	if name := id.Host(); name != plan.ClusterHost {
 		snap, err := r.Look(ctx, name, res.Scope())
 		if err != nil {

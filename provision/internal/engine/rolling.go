@@ -57,7 +57,7 @@ func (r *run) buildQueues(p plan.Plan) {
 		}
 		wide := resource.RampsUp(r.Resources[c.ID])
 		if wide {
-			l.maxSlots = max(minParallel, len(r.World.Hosts)/10)
+			l.maxSlots = max(minParallel, len(r.Env.Hosts)/10)
 		}
 		due := r.pendingInputs(n)
 		if wide && r.down(c) { // it is out of service, so it can be tried at once

@@ -155,7 +155,7 @@ func (u unreached) Name() string { return u.name }
 func (u unreached) Probe(context.Context, host.Cmd) (host.Result, error) {
 	return host.Result{}, u.err
 }
-func (u unreached) Aside(context.Context, host.Cmd) (host.Result, error) {
+func (u unreached) RunUnfenced(context.Context, host.Cmd) (host.Result, error) {
 	return host.Result{}, u.err
 }
 func (u unreached) DialContext(context.Context, string, string) (net.Conn, error) {
@@ -167,11 +167,11 @@ var ErrNotLocked = errors.New("nothing is changed without the fleet's lock, and 
 
 // Writer returns the writer of a host, which needs the fleet's lock. The host rejects its changes
 // once a later holder of the lock has been there.
-func (f *Fleet) Writer(name string, held *lock.Held) (host.Writer, error) {
+func (f *Fleet) Writer(name string, held *lock.Lease) (host.Writer, error) {
 	return f.writer(name, held)
 }
 
-func (f *Fleet) writer(name string, held *lock.Held) (*ssh.Writer, error) {
+func (f *Fleet) writer(name string, held *lock.Lease) (*ssh.Writer, error) {
 	if held == nil {
 		return nil, ErrNotLocked
 	}
@@ -179,21 +179,21 @@ func (f *Fleet) writer(name string, held *lock.Held) (*ssh.Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	fence := ssh.Fence{Epoch: held.Epoch, Dir: lock.EpochDir, Check: held.Check, Outrun: func(err error) { held.Lost(err.Error()) }}
+	fence := ssh.Fence{Epoch: held.Epoch, Dir: lock.EpochDir, Check: held.Check, Superseded: func(err error) { held.MarkLost(err.Error()) }}
 	if _, bigIP := f.cluster.BigIP(name); bigIP { // it keeps no epoch
 		fence.Epoch = 0
 	}
 	return c.Writer(fence), nil
 }
 
-// Outrun has all hosts reject changes of those that held the lock before. It returns why some
+// FenceEarlierRuns has all hosts reject changes of those that held the lock before. It returns why some
 // hosts could not be told.
-func (f *Fleet) Outrun(held *lock.Held) map[string]error {
+func (f *Fleet) FenceEarlierRuns(held *lock.Lease) map[string]error {
 	untold := map[string]error{}
 	for _, name := range f.Names() {
 		w, err := f.writer(name, held)
 		if err == nil {
-			err = w.Outrun(held.Context())
+			err = w.FenceEarlierRuns(held.Context())
 		}
 		if err != nil {
 			untold[name] = err

@@ -63,7 +63,7 @@ func TestWriter(t *testing.T) {
 	if _, err := f.Writer("a", nil); !errors.Is(err, ErrNotLocked) {
 		t.Errorf("without the lock: %v", err)
 	}
-	write := func(held *lock.Held) error {
+	write := func(held *lock.Lease) error {
 		w, err := f.Writer("a", held)
 		if err != nil {
 			return err
@@ -73,8 +73,8 @@ func TestWriter(t *testing.T) {
 	if err := write(lock.Unfenced(t.Context(), lock.Claim{})); err != nil {
 		t.Errorf("where no other can have it: %v", err)
 	}
-	held, err := lock.Fleet{Masters: []lock.Conn{f.Claims("a")}, Electorate: lock.Electorate{Declared: []string{"a"}}}.
-		Take(t.Context(), lock.Request{Claim: lock.Me("run", "test")})
+	held, err := lock.Fleet{Masters: []lock.Conn{f.Claims("a")}, Quorum: lock.Quorum{Declared: []string{"a"}}}.
+		Acquire(t.Context(), lock.Request{Claim: lock.NewClaim("run", "test")})
 	if err != nil {
 		t.Fatal(err)
 	}

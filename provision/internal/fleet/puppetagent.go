@@ -15,7 +15,7 @@ import (
 // its host is changed.
 type PuppetAgents struct {
 	fleet *Fleet
-	held  *lock.Held
+	held  *lock.Lease
 	hold  puppet.Hold
 	sink  report.Sink
 
@@ -24,7 +24,7 @@ type PuppetAgents struct {
 }
 
 // PuppetAgents are those that the run with the fleet's lock disables.
-func (f *Fleet) PuppetAgents(held *lock.Held, sink report.Sink) *PuppetAgents {
+func (f *Fleet) PuppetAgents(held *lock.Lease, sink report.Sink) *PuppetAgents {
 	run := held.Claim
 	return &PuppetAgents{fleet: f, held: held, sink: sink, disabled: map[string]puppet.Agent{}, hold: puppet.Hold{
 		Run:    puppet.Run{ID: run.Run, Owner: run.Owner, What: run.Reason, Since: f.opts.Now()},

@@ -144,7 +144,7 @@ func (v *visit) giveUp(why error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.conn != nil { // else what runs there would be stopped first, with a command of its own
-		v.conn.GiveUp(why)
+		v.conn.Abort(why)
 	}
 	v.cancel(why)
 }

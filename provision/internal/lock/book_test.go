@@ -140,7 +140,7 @@ func TestTheBookIsTheScript(t *testing.T) {
 			c := call{verb: verb, epoch: epoch, claim: claimOf(run), over: over}
 			cmd := fleetOf(m).filled().command(c)
 			want := b.call(verb, epoch, run, 60, cmd.Argv[9], c.claim.text())
-			res, err := m.Aside(t.Context(), cmd)
+			res, err := m.RunUnfenced(t.Context(), cmd)
 			if err != nil || string(res.Stdout) != want {
 				t.Fatalf("%s %d by %q over %q: %v\n%s\nthe book:\n%s", verb, epoch, run, over, err, res.Stdout, want)
 			}

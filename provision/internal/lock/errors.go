@@ -22,11 +22,11 @@ func (e *BusyError) Error() string {
 		waited = fmt.Sprintf(" (waited %s)", e.Waited.Round(time.Second))
 	}
 	return fmt.Sprintf("the fleet's lock is held%s: %s\n  fix: wait for it, as --lock-wait=10m does; `drover lock show` tells how it is; if that drover is gone for good, `drover lock break`",
-		waited, e.Words())
+		waited, e.Describe())
 }
 
-// Words are who holds it, why, how long it has, and how long its lease is.
-func (e Entry) Words() string {
+// Describe are who holds it, why, how long it has, and how long its lease is.
+func (e Entry) Describe() string {
 	if e.Run == "" {
 		return fmt.Sprintf("somebody, it was lost who, for %s at most (epoch %d)", e.Left, e.Epoch)
 	}
@@ -44,13 +44,13 @@ func (e *LostError) Error() string {
 // Immediately says that what is under way has no grace to end by itself.
 func (*LostError) Immediately() bool { return true }
 
-// TooFewError says that the masters that answer are too few to lock anything.
-type TooFewError struct {
+// NoQuorumError says that the masters that answer are too few to lock anything.
+type NoQuorumError struct {
 	Have, Of int
 	Errs     []error
 }
 
-func (e *TooFewError) Error() string {
+func (e *NoQuorumError) Error() string {
 	var why []string
 	away := e.Of > 1
 	for _, err := range e.Errs {
@@ -67,4 +67,4 @@ func (e *TooFewError) Error() string {
 	return fmt.Sprintf("the fleet's lock needs more than half of the masters, and %d of %d could be had: %s%s", e.Have, e.Of, strings.Join(why, "; "), fix)
 }
 
-func (e *TooFewError) Unwrap() []error { return e.Errs }
+func (e *NoQuorumError) Unwrap() []error { return e.Errs }

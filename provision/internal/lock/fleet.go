@@ -19,27 +19,27 @@ import (
 //go:embed lock.sh
 var script string
 
-// Lease is how long a claim is good when nobody says otherwise: longer than masters
+// DefaultTTL is how long a claim is good when nobody says otherwise: longer than masters
 // that come up, with a busy disk, let anybody wait.
-const Lease = 2 * time.Minute
+const DefaultTTL = 2 * time.Minute
 
 // callLimit bounds one call of one master.
 const callLimit = 10 * time.Second
 
-// Conn is a way to a master. Aside runs a command beside all others: it does not
+// Conn is a way to a master. RunUnfenced runs a command beside all others: it does not
 // wait until there is a place for one more.
 type Conn interface {
 	Name() string
-	Aside(ctx context.Context, c host.Cmd) (host.Result, error)
+	RunUnfenced(ctx context.Context, c host.Cmd) (host.Result, error)
 }
 
-// Electorate says who decides: more than half of the masters that the inventory
+// Quorum says who decides: more than half of the masters that the inventory
 // declares, and more than half of those that are masters now. Two inventories of one
 // cluster need not declare the same.
-type Electorate struct{ Declared, Actual []string }
+type Quorum struct{ Declared, Actual []string }
 
 // Majority reports whether those who agree are enough.
-func (e Electorate) Majority(agree func(master string) bool) bool {
+func (e Quorum) Majority(agree func(master string) bool) bool {
 	for _, all := range [][]string{e.Declared, e.Actual} {
 		n := 0
 		for _, name := range all {
@@ -57,11 +57,11 @@ func (e Electorate) Majority(agree func(master string) bool) bool {
 // Fleet is where the lock is.
 type Fleet struct {
 	Masters []Conn // that were reached, in an order that is everybody's
-	Electorate
-	Lease time.Duration // 0 is Lease
-	Dir   string        // "" is Dir
-	// Why are errors of masters that were not reached.
-	Why []error
+	Quorum
+	TTL time.Duration // 0 is Lease
+	Dir string        // "" is Dir
+	// Unreachable are errors of masters that were not reached.
+	Unreachable []error
 
 	clock  clock
 	atOnce int // how many masters are asked at the same time; 0: all
@@ -74,8 +74,8 @@ type clock struct {
 }
 
 func (f Fleet) filled() Fleet {
-	if f.Lease == 0 {
-		f.Lease = Lease
+	if f.TTL == 0 {
+		f.TTL = DefaultTTL
 	}
 	if f.Dir == "" {
 		f.Dir = Dir
@@ -104,12 +104,12 @@ func (f Fleet) command(c call) host.Cmd {
 	}
 	return host.Cmd{Limit: callLimit, Argv: []string{
 		"sh", "-c", script, "drover-lock", c.verb, f.Dir, strconv.FormatUint(c.epoch, 10), c.claim.Run,
-		strconv.Itoa(int(f.Lease / time.Second)), strings.Join(over, ","), c.claim.text(), "/proc",
+		strconv.Itoa(int(f.TTL / time.Second)), strings.Join(over, ","), c.claim.text(), "/proc",
 	}}
 }
 
 func (f Fleet) ask(ctx context.Context, m Conn, c call) (answer, error) {
-	res, err := m.Aside(ctx, f.command(c))
+	res, err := m.RunUnfenced(ctx, f.command(c))
 	if err != nil {
 		return answer{}, err
 	}
@@ -155,13 +155,13 @@ type State struct {
 	Runs []string
 	// Masters are what each says of the claim of the highest epoch that it has.
 	Masters map[string]Entry
-	// Silent are masters that were reached and did not answer, and why.
-	Silent map[string]error
+	// Failed are masters that were reached and did not answer, and why.
+	Failed map[string]error
 }
 
-// Seen is what a request for the lock has to know of it: the highest epoch that was.
-func (s State) Seen() Seen {
-	seen := Seen{Epoch: s.Entry.Epoch}
+// Observation is what a request for the lock has to know of it: the highest epoch that was.
+func (s State) Observation() Observation {
+	seen := Observation{Epoch: s.Entry.Epoch}
 	for _, e := range s.Masters {
 		seen.Epoch = max(seen.Epoch, e.Epoch)
 	}
@@ -175,11 +175,11 @@ func (f Fleet) Show(ctx context.Context) State {
 }
 
 func (f Fleet) state(replies []reply) State {
-	s := State{Masters: map[string]Entry{}, Silent: map[string]error{}}
+	s := State{Masters: map[string]Entry{}, Failed: map[string]error{}}
 	runs := map[string][]string{} // whose claim is good, where
 	for _, r := range replies {
 		if r.err != nil {
-			s.Silent[r.conn.Name()] = r.err
+			s.Failed[r.conn.Name()] = r.err
 			continue
 		}
 		top := highest(r.entries)
@@ -214,14 +214,14 @@ func (f Fleet) longest(replies []reply, run string) (top Entry) {
 	return top
 }
 
-// Seen is what claims an earlier look came upon.
-type Seen struct {
+// Observation is what claims an earlier look came upon.
+type Observation struct {
 	Epoch uint64 // the highest
 	Held  bool   // it had not been given back
 }
 
-// See makes it of the texts of a look's files, of all masters.
-func See(texts ...map[string]string) (s Seen) {
+// Observe makes it of the texts of a look's files, of all masters.
+func Observe(texts ...map[string]string) (s Observation) {
 	for _, files := range texts {
 		for name, text := range files {
 			if !strings.HasPrefix(name, Dir+"/") {
@@ -231,7 +231,7 @@ func See(texts ...map[string]string) (s Seen) {
 			switch {
 			case !ok:
 			case e.Epoch > s.Epoch:
-				s = Seen{e.Epoch, !e.Released}
+				s = Observation{e.Epoch, !e.Released}
 			case e.Epoch == s.Epoch:
 				s.Held = s.Held && !e.Released // given back on one is given back
 			}

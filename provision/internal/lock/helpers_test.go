@@ -46,7 +46,7 @@ func (m *master) set(uptime int) { m.clock = func() int { return uptime } }
 
 func (m *master) Name() string { return m.name }
 
-func (m *master) Aside(ctx context.Context, c host.Cmd) (host.Result, error) {
+func (m *master) RunUnfenced(ctx context.Context, c host.Cmd) (host.Result, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.down != nil {
@@ -89,7 +89,7 @@ func shells(t *testing.T) []string {
 }
 
 func fleetOf(masters ...*master) Fleet {
-	f := Fleet{Lease: time.Minute}
+	f := Fleet{TTL: time.Minute}
 	for _, m := range masters {
 		f.Masters = append(f.Masters, m)
 		f.Declared = append(f.Declared, m.name)

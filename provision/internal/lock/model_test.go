@@ -50,8 +50,8 @@ type modelMaster struct {
 type modelDrover struct {
 	name string
 	runs int
-	seen Seen
-	held *Held
+	seen Observation
+	held *Lease
 	busy bool // it does one thing after the other
 }
 
@@ -76,7 +76,7 @@ func (w *world) tell(format string, args ...any) {
 
 // fleet is the masters as somebody reaches them now.
 func (w *world) fleet() Fleet {
-	f := Fleet{Lease: modelLease, atOnce: 1, clock: clock{
+	f := Fleet{TTL: modelLease, atOnce: 1, clock: clock{
 		now: func() time.Time { return w.now },
 		pause: func(context.Context, time.Duration) error {
 			w.now = w.now.Add(700 * time.Millisecond)
@@ -86,7 +86,7 @@ func (w *world) fleet() Fleet {
 	for _, m := range w.masters {
 		f.Declared = append(f.Declared, m.name)
 		if m.down {
-			f.Why = append(f.Why, errors.New(m.name+": away"))
+			f.Unreachable = append(f.Unreachable, errors.New(m.name+": away"))
 		} else {
 			f.Masters = append(f.Masters, m)
 		}
@@ -96,9 +96,9 @@ func (w *world) fleet() Fleet {
 
 func (m *modelMaster) Name() string { return m.name }
 
-// Aside runs the book's script. Before it, and before its answer comes, other
+// RunUnfenced runs the book's script. Before it, and before its answer comes, other
 // things happen.
-func (m *modelMaster) Aside(_ context.Context, c host.Cmd) (host.Result, error) {
+func (m *modelMaster) RunUnfenced(_ context.Context, c host.Cmd) (host.Result, error) {
 	if m.pass() == "drop" || m.down {
 		return host.Result{}, errors.New(m.name + ": no answer")
 	}
@@ -164,7 +164,7 @@ func (w *world) look(d *modelDrover) {
 			texts = append(texts, files)
 		}
 	}
-	d.seen = See(texts...)
+	d.seen = Observe(texts...)
 }
 
 func (w *world) take(d *modelDrover, r Request) {
@@ -174,8 +174,8 @@ func (w *world) take(d *modelDrover, r Request) {
 	d.runs++
 	run, top := d.run(), w.top
 	w.tell("%s takes, having seen %+v (break: %v, wait: %s)", run, d.seen, r.Break, r.Wait)
-	r.Claim, r.Seen = Claim{Run: run, Owner: d.name, PID: 1, Reason: "model", Since: w.now}, d.seen
-	h, err := w.fleet().take(context.Background(), r)
+	r.Claim, r.Observed = Claim{Run: run, Owner: d.name, PID: 1, Reason: "model", Since: w.now}, d.seen
+	h, err := w.fleet().acquire(context.Background(), r)
 	if err != nil {
 		w.tell("%s: %v", run, err)
 		return
@@ -195,7 +195,7 @@ func (w *world) seize(d *modelDrover) {
 		return
 	}
 	s := w.fleet().Show(context.Background())
-	d.seen = Seen{}
+	d.seen = Observation{}
 	for _, e := range s.Masters {
 		d.seen.Epoch = max(d.seen.Epoch, e.Epoch)
 	}
@@ -232,7 +232,7 @@ func (w *world) release(d *modelDrover) {
 }
 
 // giveBack releases what nobody renews.
-func (h *Held) giveBack() {
+func (h *Lease) giveBack() {
 	h.stop, h.ended = func() {}, make(chan struct{})
 	close(h.ended)
 	h.Release(context.Background())

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// Me is a claim of this process: who runs it, and where.
-func Me(run, reason string) Claim {
+// NewClaim is a claim of this process: who runs it, and where.
+func NewClaim(run, reason string) Claim {
 	name, machine := "somebody", "somewhere"
 	if u, err := user.Current(); err == nil {
 		name = u.Username

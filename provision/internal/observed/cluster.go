@@ -48,8 +48,8 @@ func (c *collector) askCluster(ctx context.Context) {
 }
 
 // askMembers lists the cluster's members by the API and by etcd.
-func (c *collector) askMembers(ctx context.Context, access *cluster.Access) {
-	snapshot := c.State.Access.Glance()
+func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
+	snapshot := c.State.Access.Snapshot()
 	var nodes []cluster.Member
 	var asked sync.WaitGroup
 	asked.Go(func() {
@@ -88,7 +88,7 @@ func (c *collector) noted() []string {
 
 // peers are the BIG-IPs with which Calico has sessions by drover's doing, and whether those have
 // a password.
-func peers(ctx context.Context, a *cluster.Access) (map[string]bool, error) {
+func peers(ctx context.Context, a *cluster.Client) (map[string]bool, error) {
 	api, err := a.API(ctx)
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (c *collector) mastersLeave() (names []string) {
 }
 
 // agreed is how etcd is, and its members as their quorum knows them.
-func agreed(ctx context.Context, access *cluster.Access) (etcd.Status, []etcd.Member, error) {
+func agreed(ctx context.Context, access *cluster.Client) (etcd.Status, []etcd.Member, error) {
 	client, err := access.Etcd()
 	if err != nil {
 		return etcd.Status{}, nil, err

@@ -103,8 +103,8 @@ func (c *collector) own() map[string]facts.Snapshot {
 }
 
 // Access is the way to the cluster by those of these masters that were reached, not yet open.
-func (s Source) Access(keys *trust.Bundle, masters []inventory.Host) *cluster.Access {
-	a := &cluster.Access{Port: uint16(s.Cluster.API.Port), Bundle: keys, Now: s.Now, Permit: s.Permit} //nolint:gosec // a validated port
+func (s Source) Access(keys *trust.Bundle, masters []inventory.Host) *cluster.Client {
+	a := &cluster.Client{Port: uint16(s.Cluster.API.Port), Bundle: keys, Now: s.Now, Permit: s.Permit} //nolint:gosec // a validated port
 	for _, m := range masters {
 		if s.Fleet.Connected(m.Name) {
 			a.Masters = append(a.Masters, cluster.Master{Name: m.Name, Address: m.Address, Dial: s.Fleet.Reader(m.Name).DialContext})
@@ -114,7 +114,7 @@ func (s Source) Access(keys *trust.Bundle, masters []inventory.Host) *cluster.Ac
 }
 
 // access is the way by all masters. Those that leave come last: they stop answering on the way.
-func (c *collector) access() *cluster.Access {
+func (c *collector) access() *cluster.Client {
 	leaves := func(h inventory.Host) int {
 		if slices.Contains(c.want.Leaving, h.Name) {
 			return 1

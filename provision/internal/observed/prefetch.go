@@ -30,12 +30,12 @@ func (c *collector) prefetchObjects(ctx context.Context) *prefetch {
 	go func() {
 		defer close(p.done)
 		defer access.Close()
-		p.observe(ctx, resource.Seen{Cluster: access.Glance()}, c.resources.Resources)
+		p.observe(ctx, resource.Observation{Cluster: access.Snapshot()}, c.resources.Resources)
 	}()
 	return p
 }
 
-func (p *prefetch) observe(ctx context.Context, seen resource.Seen, wanted []resource.Resource) {
+func (p *prefetch) observe(ctx context.Context, seen resource.Observation, wanted []resource.Resource) {
 	if _, err := seen.Cluster.API(ctx); err != nil {
 		return // it is asked again, and by way of the others as well
 	}

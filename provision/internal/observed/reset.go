@@ -36,7 +36,7 @@ func (c *collector) lookForTraces(ctx context.Context) {
 
 // askOfReset asks a cluster what a reset ends, and etcd whether it goes on without the masters that are
 // reset. Masters stays as the hosts have noted it: etcd may list some that are gone for good.
-func (c *collector) askOfReset(ctx context.Context, access *cluster.Access) {
+func (c *collector) askOfReset(ctx context.Context, access *cluster.Client) {
 	all := c.want.ResetsAll(c.Cluster)
 	if c.API.Err == nil {
 		c.askWorkloads(ctx, access, all)
@@ -48,8 +48,8 @@ func (c *collector) askOfReset(ctx context.Context, access *cluster.Access) {
 }
 
 // askWorkloads lists the nodes, and the workloads that run on the hosts that are reset, or on all nodes.
-func (c *collector) askWorkloads(ctx context.Context, access *cluster.Access, all bool) {
-	snapshot := access.Glance()
+func (c *collector) askWorkloads(ctx context.Context, access *cluster.Client, all bool) {
+	snapshot := access.Snapshot()
 	if c.API.Nodes, c.API.NodesErr = snapshot.NodeStates(ctx); c.API.NodesErr == nil {
 		c.API.Snapshot = snapshot
 	}

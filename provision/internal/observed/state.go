@@ -30,7 +30,7 @@ type State struct {
 	Probes      map[string]facts.Snapshot
 	Unreachable map[string]error
 
-	Access   *cluster.Access // to the cluster; it outlives the observation
+	Access   *cluster.Client // to the cluster; it outlives the observation
 	API      API
 	Etcd     Etcd
 	Members  []cluster.Member   // that the cluster knows, whatever the inventory lists
@@ -44,7 +44,7 @@ type State struct {
 type API struct {
 	Err error // why it could not be asked
 	// Snapshot tells what the API told at the time of the observation; nil when it did not.
-	Snapshot *cluster.Access
+	Snapshot *cluster.Client
 	// Objects are wanted objects, as they were; those of which it is known.
 	Objects map[plan.ID]plan.State
 	// Nodes are all nodes, NodesErr is why they are not known: then there may be any.

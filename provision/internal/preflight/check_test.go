@@ -106,7 +106,7 @@ func (w *world) unit(host string, u survey.Unit) {
 }
 
 func (w *world) check() diag.Problems {
-	reach := Reach{Mute: w.mute, Deaf: w.deaf, Forbids: w.forbids}
+	reach := Reach{CannotConnect: w.mute, CannotListen: w.deaf, NoForwarding: w.forbids}
 	for _, l := range Links(w.c, w.f, func(string) bool { return true }) {
 		a := Attempt{l, Connected}
 		if o, ok := w.outcomes[fmt.Sprintf("%s %s %d", l.From, l.To, l.At.Port())]; ok {

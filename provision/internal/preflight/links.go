@@ -15,24 +15,24 @@ type Link struct {
 	From, To string
 	At       netip.AddrPort
 	For      string // what listens there
-	// Must says that no cluster comes up without it.
-	Must bool
-	Ear  Ear
+	// Required says that no cluster comes up without it.
+	Required bool
+	Listener Listener
 }
 
-// Ear says who answers at the far end of a link. A refusal means that the network
+// Listener says who answers at the far end of a link. A refusal means that the network
 // is in the way only where somebody is known to listen.
-type Ear string
+type Listener string
 
 // Who listens.
 const (
-	Somebody Ear = "somebody"
-	Nobody   Ear = "nobody" // and somebody may be made to, for the time of a look
-	Unknown  Ear = "unknown"
-	Peer     Ear = "peer" // a BIG-IP, which may refuse until it is told of us
+	Listening    Listener = "somebody"
+	NotListening Listener = "nobody" // and somebody may be made to, for the time of a look
+	Unknown      Listener = "unknown"
+	Peer         Listener = "peer" // a BIG-IP, which may refuse until it is told of us
 	// Signed is a BIG-IP with a BGP password: from hosts that it has been told of it drops
 	// all that is not signed with it, as a firewall would.
-	Signed Ear = "signed"
+	Signed Listener = "signed"
 )
 
 // fullMesh is up to how many joining hosts each speaks BGP with each other before
@@ -88,15 +88,15 @@ func (l *links) joins(h inventory.Host) bool {
 // on which an earlier run has started some, its port is left alone: systemd may be about to
 // start it, or the kubelet a pod. BIRD tries only once to listen, when it starts, and is
 // nobody's peer without that.
-func (l *links) ear(h inventory.Host, at netip.AddrPort) Ear {
+func (l *links) ear(h inventory.Host, at netip.AddrPort) Listener {
 	for _, have := range l.facts[h.Name].Listeners {
 		a := have.Address.Addr().Unmap()
 		if have.Address.Port() == at.Port() && (a == at.Addr() || a.IsUnspecified()) && !passing(have) {
-			return Somebody
+			return Listening
 		}
 	}
 	if l.joins(h) && !slices.ContainsFunc(l.facts[h.Name].Units, atWork) {
-		return Nobody
+		return NotListening
 	}
 	return Unknown
 }
@@ -183,7 +183,7 @@ func (l *links) bigIPs() {
 			if l.joins(h) {
 				l.out = append(l.out, Link{
 					From: h.Name, To: b.Name, At: netip.AddrPortFrom(b.PeerAddress, bgp.Port), For: "BGP",
-					Must: b.Manage == inventory.ManageSSH, Ear: ear,
+					Required: b.Manage == inventory.ManageSSH, Listener: ear,
 				})
 			}
 		}

@@ -20,7 +20,7 @@ type Outcome string
 const (
 	Connected Outcome = "connected"
 	Refused   Outcome = "connection refused"
-	Silent    Outcome = "no answer"
+	TimedOut  Outcome = "no answer"
 	NoRoute   Outcome = "no route to host"
 )
 
@@ -33,11 +33,11 @@ type Attempt struct {
 // Reach is what became of the links.
 type Reach struct {
 	Attempts []Attempt
-	// Mute are hosts that could not be asked to connect, Deaf those where nothing
+	// CannotConnect are hosts that could not be asked to connect, Deaf those where nothing
 	// could be made to listen; and why.
-	Mute, Deaf map[string]string
-	// Forbids are hosts whose sshd forwards no connections.
-	Forbids map[string]bool
+	CannotConnect, CannotListen map[string]string
+	// NoForwarding are hosts whose sshd forwards no connections.
+	NoForwarding map[string]bool
 }
 
 // portUnreachable tells of links that do not come about: of those to a port on a
@@ -52,7 +52,7 @@ func portUnreachable(r round) diag.Problems {
 	from := map[end][]Attempt{}
 	var ends []end
 	for _, a := range r.Reach.Attempts {
-		far := a.Ear == Peer || a.Ear == Signed
+		far := a.Listener == Peer || a.Listener == Signed
 		if a.Outcome == Connected || far && a.Outcome == Refused {
 			continue
 		}
@@ -74,7 +74,7 @@ func portUnreachable(r round) diag.Problems {
 		}
 	}
 	for _, s := range r.hosts {
-		if s.Role == inventory.RoleMaster && r.Reach.Forbids[s.Name] {
+		if s.Role == inventory.RoleMaster && r.Reach.NoForwarding[s.Name] {
 			all = append(all, diag.Problem{
 				Host: s.Name, Measured: "AllowTcpForwarding no", Wanted: "AllowTcpForwarding local",
 				Summary: "its sshd forwards no connections, and drover reaches a master's API server and etcd by one",
@@ -82,8 +82,8 @@ func portUnreachable(r round) diag.Problems {
 			})
 		}
 	}
-	all = append(all, blind(r.Reach.Mute, "sshd's AllowTcpForwarding", "which ports it reaches on others could not be looked at")...)
-	return append(all, blind(r.Reach.Deaf, "a port to listen on", "whether others reach its ports could not be looked at")...)
+	all = append(all, blind(r.Reach.CannotConnect, "sshd's AllowTcpForwarding", "which ports it reaches on others could not be looked at")...)
+	return append(all, blind(r.Reach.CannotListen, "a port to listen on", "whether others reach its ports could not be looked at")...)
 }
 
 // hostPort is a port of a host's that these do not reach.
@@ -98,7 +98,7 @@ func hostPort(from []Attempt) diag.Problem {
 		Summary: fmt.Sprintf("there is no connection to its port %d (%s) from %s: %s", a.At.Port(), a.For, listed(names), a.Outcome),
 		Fix:     "let TCP to " + a.At.String() + " through from there: " + cause(a),
 	}
-	if a.Outcome == Refused && a.Ear == Unknown {
+	if a.Outcome == Refused && a.Listener == Unknown {
 		p.Severity = diag.Warning
 		p.Summary += ", so nobody listens there, or a firewall rejects it"
 	}
@@ -107,7 +107,7 @@ func hostPort(from []Attempt) diag.Problem {
 
 // farPort is a BIG-IP that a host does not reach.
 func farPort(a Attempt) diag.Problem {
-	if a.Ear == Signed && a.Outcome == Silent {
+	if a.Listener == Signed && a.Outcome == TimedOut {
 		return diag.Problem{
 			Host: a.From, Severity: diag.Warning, Measured: string(a.Outcome), Wanted: "an answer from " + a.At.String(),
 			Summary: fmt.Sprintf("whether it reaches %s for BGP, at %s, cannot be told: there is no answer, and a BIG-IP with a BGP password gives none to a neighbor's connection without it", a.To, a.At),
@@ -122,7 +122,7 @@ func farPort(a Attempt) diag.Problem {
 }
 
 func severity(a Attempt) diag.Severity {
-	if a.Must {
+	if a.Required {
 		return diag.Error
 	}
 	return diag.Warning
@@ -131,7 +131,7 @@ func severity(a Attempt) diag.Severity {
 // cause is where to look for why a link does not come about.
 func cause(a Attempt) string {
 	switch a.Outcome {
-	case Silent:
+	case TimedOut:
 		return fmt.Sprintf("a firewall of either (`nft list ruleset | grep %d`), or one between them, drops it", a.At.Port())
 	case Refused:
 		return fmt.Sprintf("a firewall of either (`nft list ruleset | grep %d`), or one between them, rejects it", a.At.Port())

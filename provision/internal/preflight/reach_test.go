@@ -19,7 +19,7 @@ func reachRows() map[string]row {
 	return map[string]row{
 		"a port that packets to are dropped, rejected, not routed": {
 			change: func(w *world) {
-				w.outcomes["n1 m1 6443"], w.outcomes["n2 m1 6443"] = Silent, Silent
+				w.outcomes["n1 m1 6443"], w.outcomes["n2 m1 6443"] = TimedOut, TimedOut
 				w.outcomes["m1 n1 10250"] = Refused
 				w.outcomes["m1 n2 10250"] = NoRoute
 				w.outcomes["n2 n1 179"] = "name too long"
@@ -40,7 +40,7 @@ func reachRows() map[string]row {
 		"a BIG-IP that does not answer": {
 			change: func(w *world) {
 				w.bigIP(inventory.ManageSSH)
-				w.outcomes["n1 f5 179"] = Silent
+				w.outcomes["n1 f5 179"] = TimedOut
 			},
 			want: []string{"FAIL port-unreachable n1: it does not reach f5 for BGP, at 10.90.0.5:179: no answer"},
 		},
@@ -48,7 +48,7 @@ func reachRows() map[string]row {
 			change: func(w *world) {
 				w.bigIP(inventory.ManageSSH)
 				w.c.BigIPs[0].Password = inventory.NewSecret("s3cret")
-				w.outcomes["n1 f5 179"], w.outcomes["n2 f5 179"] = Silent, NoRoute
+				w.outcomes["n1 f5 179"], w.outcomes["n2 f5 179"] = TimedOut, NoRoute
 			},
 			want: []string{
 				"FAIL port-unreachable n2: it does not reach f5 for BGP, at 10.90.0.5:179: no route to host",
@@ -92,7 +92,7 @@ func reachRows() map[string]row {
 			change: func(w *world) {
 				w.c.Artifacts = inventory.Artifacts{FanOut: true, FanOutPort: 10270}
 				w.f["m1"].Commands["curl"], w.f["n1"].Commands["curl"], w.f["n2"].Commands["curl"] = true, true, true
-				w.outcomes["m1 n1 10270"], w.outcomes["n2 n1 10270"] = Silent, Silent
+				w.outcomes["m1 n1 10270"], w.outcomes["n2 n1 10270"] = TimedOut, TimedOut
 			},
 			want: []string{"WARN port-unreachable n1: there is no connection to its port 10270 (releases that hosts hand on) from m1, n2: no answer"},
 		},
@@ -126,8 +126,8 @@ func reachRows() map[string]row {
 func told(links []Link) []string {
 	out := []string{}
 	for _, l := range links {
-		line := fmt.Sprintf("%s %s %d %s", l.From, l.To, l.At.Port(), l.Ear)
-		if !l.Must {
+		line := fmt.Sprintf("%s %s %d %s", l.From, l.To, l.At.Port(), l.Listener)
+		if !l.Required {
 			line += " (can do without)"
 		}
 		out = append(out, line)
@@ -199,7 +199,7 @@ func TestLinksOfAFanOut(t *testing.T) {
 	of := func() map[string]int {
 		count := map[string]int{}
 		for _, l := range Links(w.c, w.f, all) {
-			if l.At.Port() == 10270 && !l.Must {
+			if l.At.Port() == 10270 && !l.Required {
 				count[l.From]++
 			}
 		}

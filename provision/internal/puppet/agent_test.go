@@ -62,7 +62,9 @@ func (m machine) run(ctx context.Context, c host.Cmd) (host.Result, error) {
 }
 
 func (m machine) Probe(ctx context.Context, c host.Cmd) (host.Result, error) { return m.run(ctx, c) }
-func (m machine) Aside(ctx context.Context, c host.Cmd) (host.Result, error) { return m.run(ctx, c) }
+func (m machine) RunUnfenced(ctx context.Context, c host.Cmd) (host.Result, error) {
+	return m.run(ctx, c)
+}
 
 func (m machine) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
 	res, err := m.run(ctx, c)

@@ -125,13 +125,13 @@ func (o Hold) waitUntilIdle(ctx context.Context, h host.Reader, a Agent, now Sta
 // safe, because it only removes what this run has created.
 type UnfencedRunner interface {
 	Name() string
-	Aside(ctx context.Context, c host.Cmd) (host.Result, error)
+	RunUnfenced(ctx context.Context, c host.Cmd) (host.Result, error)
 }
 
 // Release enables an agent that the given run has disabled. Agents that were disabled by others
 // stay disabled.
 func Release(ctx context.Context, c UnfencedRunner, a Agent, run string) error {
-	res, err := c.Aside(ctx, host.Cmd{Argv: []string{"sh", "-c", releaseScript, "drover-puppet-release", a.Lock, run, NotePath}})
+	res, err := c.RunUnfenced(ctx, host.Cmd{Argv: []string{"sh", "-c", releaseScript, "drover-puppet-release", a.Lock, run, NotePath}})
 	if err == nil && res.Exit != 0 {
 		err = fmt.Errorf("%s: enabling Puppet's agent: exit code %d: %s", c.Name(), res.Exit, strings.TrimSpace(string(res.Stderr)))
 	}

@@ -19,7 +19,7 @@ func LeftDisabled(hostname string, run func() string) resource.Step {
 	want := plan.State{"agent": "left to Puppet"}
 	return resource.Step{
 		ID: ID(hostname), Want: want, Reads: Scope(),
-		ReadState: func(_ context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			snap := seen.Hosts[hostname]
 			text, read := snap.Texts[NotePath]
 			n := parseNote(text)
@@ -31,7 +31,7 @@ func LeftDisabled(hostname string, run func() string) resource.Step {
 			}
 			return plan.State{"agent": fmt.Sprintf("disabled by drover's run %s, since %s", n.Run, n.Since)}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			h, err := w.Host(hostname)
 			if err != nil {
 				return err

@@ -19,7 +19,7 @@ func TestANoteThatCannotBeRead(t *testing.T) {
 	step := LeftDisabled("node", func() string { return "" })
 	look := func(s facts.Snapshot) plan.State {
 		t.Helper()
-		have, err := step.ReadState(t.Context(), resource.Seen{Hosts: map[string]facts.Snapshot{"node": s}})
+		have, err := step.ReadState(t.Context(), resource.Observation{Hosts: map[string]facts.Snapshot{"node": s}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -33,7 +33,7 @@ func TestANoteThatCannotBeRead(t *testing.T) {
 	}
 
 	perform := func() error {
-		return step.Perform(t.Context(), resource.World{Hosts: map[string]host.Writer{"node": m}}, plan.Change{})
+		return step.Perform(t.Context(), resource.Env{Hosts: map[string]host.Writer{"node": m}}, plan.Change{})
 	}
 	if err := perform(); err != nil {
 		t.Errorf("it went meanwhile: %v", err)

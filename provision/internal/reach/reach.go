@@ -41,12 +41,12 @@ const (
 // none of them listens any more; the error is that of one that still may, for a
 // while.
 func Look(ctx context.Context, hosts map[string]Host, listen Listen, links []preflight.Link) (preflight.Reach, error) {
-	l := look{hosts: hosts, start: listen, reach: preflight.Reach{Mute: map[string]string{}, Deaf: map[string]string{}, Forbids: map[string]bool{}}}
+	l := look{hosts: hosts, start: listen, reach: preflight.Reach{CannotConnect: map[string]string{}, CannotListen: map[string]string{}, NoForwarding: map[string]bool{}}}
 	ears := l.listen(ctx, links)
 	attempts := l.try(ctx, links)
 	err := l.end(ctx, ears)
 	for _, a := range attempts {
-		if l.reach.Mute[a.From] == "" && (a.Ear != preflight.Nobody || l.reach.Deaf[a.To] == "") {
+		if l.reach.CannotConnect[a.From] == "" && (a.Listener != preflight.NotListening || l.reach.CannotListen[a.To] == "") {
 			l.reach.Attempts = append(l.reach.Attempts, a)
 		}
 	}
@@ -80,7 +80,7 @@ func (l *look) listen(ctx context.Context, links []preflight.Link) []ear {
 	ports := map[string][]netip.AddrPort{}
 	known := map[netip.AddrPort]bool{}
 	for _, k := range links {
-		if k.Ear == preflight.Nobody && !known[k.At] {
+		if k.Listener == preflight.NotListening && !known[k.At] {
 			known[k.At] = true
 			ports[k.To] = append(ports[k.To], k.At)
 		}
@@ -92,7 +92,7 @@ func (l *look) listen(ctx context.Context, links []preflight.Link) []ear {
 		g.Go(func() error {
 			stop, err := l.start(ctx, name, at)
 			if err != nil {
-				l.blind(l.reach.Deaf, name, err)
+				l.blind(l.reach.CannotListen, name, err)
 			}
 			var refused *host.ExitError
 			if stop == nil || errors.As(err, &refused) {
@@ -117,7 +117,7 @@ func (l *look) end(ctx context.Context, ears []ear) error {
 		g.Go(func() error {
 			err := e.stop(ctx)
 			if err != nil {
-				l.blind(l.reach.Deaf, e.host, err)
+				l.blind(l.reach.CannotListen, e.host, err)
 			}
 			if !errors.Is(err, listener.ErrEnded) {
 				errs[i] = err
@@ -142,12 +142,12 @@ func (l *look) try(ctx context.Context, links []preflight.Link) []preflight.Atte
 			var not *host.TunnelError
 			switch {
 			case errors.As(err, &not) && not.Forbidden:
-				l.blind(l.reach.Mute, k.From, not)
+				l.blind(l.reach.CannotConnect, k.From, not)
 				l.mu.Lock()
-				l.reach.Forbids[k.From] = true
+				l.reach.NoForwarding[k.From] = true
 				l.mu.Unlock()
 			case err != nil:
-				l.blind(l.reach.Mute, k.From, err)
+				l.blind(l.reach.CannotConnect, k.From, err)
 			}
 			out[i] = preflight.Attempt{Link: k, Outcome: outcome}
 			return nil
@@ -155,13 +155,13 @@ func (l *look) try(ctx context.Context, links []preflight.Link) []preflight.Atte
 	}
 	_ = g.Wait() // who could not is mute
 	// An sshd may permit some connections (PermitOpen): those count that drover needs.
-	for name := range l.reach.Forbids {
+	for name := range l.reach.NoForwarding {
 		i := slices.IndexFunc(links, func(k preflight.Link) bool { return k.To == name })
 		var not *host.TunnelError
 		if i < 0 {
-			delete(l.reach.Forbids, name)
+			delete(l.reach.NoForwarding, name)
 		} else if _, err := try(ctx, l.hosts[name].DialContext, netip.AddrPortFrom(links[i].At.Addr(), manifests.APIServerPort)); !errors.As(err, &not) {
-			delete(l.reach.Forbids, name)
+			delete(l.reach.NoForwarding, name)
 		}
 	}
 	return out
@@ -187,7 +187,7 @@ func try(ctx context.Context, dial func(ctx context.Context, network, addr strin
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
 	case limited.Err() != nil:
-		return preflight.Silent, nil
+		return preflight.TimedOut, nil
 	}
 	return "", err
 }
@@ -209,7 +209,7 @@ func Answers(ctx context.Context, dial func(ctx context.Context, network, addr s
 // could not be asked to connect.
 func Silent(ctx context.Context, dial func(ctx context.Context, network, addr string) (net.Conn, error), at netip.AddrPort) (bool, error) {
 	outcome, err := try(ctx, dial, at)
-	return outcome == preflight.Silent, err
+	return outcome == preflight.TimedOut, err
 }
 
 // Ask has a host connect to an address; an error says that it could not be asked to.
@@ -220,7 +220,7 @@ func Ask(ctx context.Context, h Host, at netip.AddrPort) (preflight.Outcome, err
 // outcome reads what sshd says: the words of the C library.
 func outcome(said string) preflight.Outcome {
 	for words, o := range map[string]preflight.Outcome{
-		"connection refused": preflight.Refused, "timed out": preflight.Silent,
+		"connection refused": preflight.Refused, "timed out": preflight.TimedOut,
 		"no route to host": preflight.NoRoute, "network is unreachable": preflight.NoRoute,
 	} {
 		if strings.Contains(strings.ToLower(said), words) {

@@ -108,8 +108,8 @@ func listen(hosts map[string]Host) Listen {
 	}
 }
 
-func link(from, to, at string, ear preflight.Ear) preflight.Link {
-	return preflight.Link{From: from, To: to, At: netip.MustParseAddrPort(at), Ear: ear}
+func link(from, to, at string, ear preflight.Listener) preflight.Link {
+	return preflight.Link{From: from, To: to, At: netip.MustParseAddrPort(at), Listener: ear}
 }
 
 func outcomes(r preflight.Reach) map[string]preflight.Outcome {
@@ -132,17 +132,17 @@ func TestLook(t *testing.T) {
 		hosts := n.with(t, "a", "b", "c")
 		began := time.Now()
 		r, err := Look(t.Context(), hosts, listen(hosts), []preflight.Link{
-			link("b", "a", "10.0.0.1:6443", preflight.Nobody), link("c", "a", "10.0.0.1:6443", preflight.Nobody), link("c", "a", "10.0.0.1:179", preflight.Nobody),
-			link("a", "b", "10.0.0.2:10250", preflight.Nobody), link("a", "c", "10.0.0.3:10250", preflight.Somebody), link("b", "c", "10.0.0.3:179", preflight.Unknown),
+			link("b", "a", "10.0.0.1:6443", preflight.NotListening), link("c", "a", "10.0.0.1:6443", preflight.NotListening), link("c", "a", "10.0.0.1:179", preflight.NotListening),
+			link("a", "b", "10.0.0.2:10250", preflight.NotListening), link("a", "c", "10.0.0.3:10250", preflight.Listening), link("b", "c", "10.0.0.3:179", preflight.Unknown),
 			link("a", "f5", "10.0.0.5:179", preflight.Peer), link("b", "f5", "10.0.0.5:179", preflight.Peer),
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if d := cmp.Diff(map[string]preflight.Outcome{
-			"b 10.0.0.1:6443": preflight.Silent, "c 10.0.0.1:6443": preflight.NoRoute, "c 10.0.0.1:179": preflight.Connected,
+			"b 10.0.0.1:6443": preflight.TimedOut, "c 10.0.0.1:6443": preflight.NoRoute, "c 10.0.0.1:179": preflight.Connected,
 			"a 10.0.0.2:10250": preflight.Connected, "a 10.0.0.3:10250": preflight.Connected, "b 10.0.0.3:179": preflight.Refused,
-			"a 10.0.0.5:179": preflight.Silent, "b 10.0.0.5:179": "Protocol not available",
+			"a 10.0.0.5:179": preflight.TimedOut, "b 10.0.0.5:179": "Protocol not available",
 		}, outcomes(r)); d != "" {
 			t.Errorf("-want +got:\n%s", d)
 		}
@@ -150,8 +150,8 @@ func TestLook(t *testing.T) {
 		if d := cmp.Diff([]string{"a 10.0.0.1:6443 10.0.0.1:179", "b 10.0.0.2:10250"}, n.listened); d != "" {
 			t.Errorf("who was made to listen (-want +got):\n%s", d)
 		}
-		if len(n.ears) != 1 || len(r.Mute)+len(r.Deaf) > 0 {
-			t.Errorf("left: %v; mute %v, deaf %v", n.ears, r.Mute, r.Deaf)
+		if len(n.ears) != 1 || len(r.CannotConnect)+len(r.CannotListen) > 0 {
+			t.Errorf("left: %v; mute %v, deaf %v", n.ears, r.CannotConnect, r.CannotListen)
 		}
 		if took := time.Since(began); took != connectLimit {
 			t.Errorf("it took %s", took)
@@ -171,8 +171,8 @@ func TestLookWhereItCannot(t *testing.T) {
 		return host.Result{Stdout: []byte("inactive\n")}
 	})
 	r, err := Look(t.Context(), hosts, listen(hosts), []preflight.Link{
-		link("a", "b", "10.0.0.2:6443", preflight.Nobody), link("a", "b", "10.0.0.2:10250", preflight.Unknown),
-		link("c", "f5", "10.0.0.5:179", preflight.Peer), link("c", "d", "10.0.0.4:179", preflight.Nobody), link("a", "d", "10.0.0.4:179", preflight.Nobody),
+		link("a", "b", "10.0.0.2:6443", preflight.NotListening), link("a", "b", "10.0.0.2:10250", preflight.Unknown),
+		link("c", "f5", "10.0.0.5:179", preflight.Peer), link("c", "d", "10.0.0.4:179", preflight.NotListening), link("a", "d", "10.0.0.4:179", preflight.NotListening),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -181,12 +181,12 @@ func TestLookWhereItCannot(t *testing.T) {
 		t.Errorf("-want +got:\n%s", d)
 	}
 	for of, want := range map[string]string{"c": "AllowTcpForwarding", "b": "systemd-socket-activate", "d": "ended too early"} {
-		if why := r.Mute[of] + r.Deaf[of]; !strings.Contains(why, want) {
+		if why := r.CannotConnect[of] + r.CannotListen[of]; !strings.Contains(why, want) {
 			t.Errorf("%s: %q", of, why)
 		}
 	}
-	if len(r.Mute) != 1 || len(r.Deaf) != 2 {
-		t.Errorf("mute %v, deaf %v", r.Mute, r.Deaf)
+	if len(r.CannotConnect) != 1 || len(r.CannotListen) != 2 {
+		t.Errorf("mute %v, deaf %v", r.CannotConnect, r.CannotListen)
 	}
 }
 
@@ -198,13 +198,13 @@ func TestLookEnds(t *testing.T) {
 		var links []preflight.Link
 		for port := range 2000 {
 			at := fmt.Sprintf("10.0.0.2:%d", port+1)
-			links = append(links, link("a", "b", at, preflight.Nobody))
+			links = append(links, link("a", "b", at, preflight.NotListening))
 			n.blocked["a "+at] = errSilent
 		}
 		began := time.Now()
 		r, err := Look(t.Context(), hosts, listen(hosts), links)
-		if took := time.Since(began); err != nil || took > lookLimit || len(n.ears) > 0 || !strings.Contains(r.Mute["a"], "took more than") || len(r.Attempts) > 0 {
-			t.Errorf("%s, %v, %v, %v", took, err, n.ears, r.Mute)
+		if took := time.Since(began); err != nil || took > lookLimit || len(n.ears) > 0 || !strings.Contains(r.CannotConnect["a"], "took more than") || len(r.Attempts) > 0 {
+			t.Errorf("%s, %v, %v, %v", took, err, n.ears, r.CannotConnect)
 		}
 
 		ctx, stop := context.WithCancel(t.Context())
@@ -224,7 +224,7 @@ func TestLookThatCannotEndAListener(t *testing.T) {
 	hosts["b"].(machine).HandleScript("# drover unlisten", func(*hosttest.State, hosttest.Call) host.Result {
 		return host.Result{Exit: 1, Stderr: []byte("no bus")}
 	})
-	r, err := Look(t.Context(), hosts, listen(hosts), []preflight.Link{link("a", "b", "10.0.0.2:6443", preflight.Nobody)})
+	r, err := Look(t.Context(), hosts, listen(hosts), []preflight.Link{link("a", "b", "10.0.0.2:6443", preflight.NotListening)})
 	if err == nil || !strings.Contains(err.Error(), "no bus") || len(r.Attempts) > 0 {
 		t.Errorf("%v, %+v", err, r)
 	}

@@ -21,14 +21,14 @@ const releaseLimit = 7 * time.Minute
 func blocksGone(name string, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: id("blocks", name), Needs: needs, Want: nil, Condition: true, OnlyWaits: true,
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			blocks, err := seen.Cluster.Blocks(ctx)
 			if err != nil || len(blocks[name]) == 0 {
 				return nil, err
 			}
 			return plan.State{"blocks": listed(blocks[name])}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			return wait.For(ctx, wait.Condition{
 				What: "Calico's controllers to release the address blocks of " + name, Limit: releaseLimit, Every: time.Second,
 				Check: func(ctx context.Context) error {

@@ -53,7 +53,7 @@ type Left struct {
 }
 
 // Look reads the state of the node.
-func (l Leaving) Look(ctx context.Context, access *cluster.Access) (Left, error) {
+func (l Leaving) Look(ctx context.Context, access *cluster.Client) (Left, error) {
 	api, err := access.API(ctx)
 	if err != nil {
 		return Left{}, err
@@ -75,7 +75,7 @@ func (l Leaving) Look(ctx context.Context, access *cluster.Access) (Left, error)
 
 // Rollback returns the node to service if the run was told to do so, and tells how the node is left. begun
 // means that one of the steps in Takes has begun.
-func (l Leaving) Rollback(ctx context.Context, access *cluster.Access, begun bool) string {
+func (l Leaving) Rollback(ctx context.Context, access *cluster.Client, begun bool) string {
 	left, err := l.Look(ctx, access)
 	var again, failed string
 	if err == nil && left.Exists && len(left.Kept) > 0 && !begun && l.IfStuck == LeftSchedulable {
@@ -103,7 +103,7 @@ func (l Leaving) Rollback(ctx context.Context, access *cluster.Access, begun boo
 }
 
 // Reopen returns a node to service: it uncordons the node and includes it in the service addresses.
-func Reopen(ctx context.Context, access *cluster.Access, node string) error {
+func Reopen(ctx context.Context, access *cluster.Client, node string) error {
 	api, err := access.API(ctx)
 	if err != nil {
 		return err
@@ -120,7 +120,7 @@ func Reopen(ctx context.Context, access *cluster.Access, node string) error {
 
 // drainError returns the error for a node that could not be drained, with the state in which the node is
 // left.
-func drainError(ctx context.Context, access *cluster.Access, node string, chosen IfStuck, err error) error {
+func drainError(ctx context.Context, access *cluster.Client, node string, chosen IfStuck, err error) error {
 	undo := fmt.Sprintf("`drover node uncordon %s` makes it schedulable again, the same command continues", node)
 	if chosen != LeftSchedulable {
 		return fmt.Errorf("%w; %s is left cordoned: %s", err, node, undo)

@@ -72,7 +72,7 @@ func isDead(ctx context.Context, node string, look func(context.Context) (livene
 }
 
 // checkLiveness returns a liveness check that uses the heartbeats of a node and then its machine.
-func checkLiveness(w resource.World, node string, lives LivenessCheck) func(context.Context) (liveness, error) {
+func checkLiveness(w resource.Env, node string, lives LivenessCheck) func(context.Context) (liveness, error) {
 	return func(ctx context.Context) (liveness, error) {
 		api, err := w.Cluster.API(ctx)
 		if err != nil {
@@ -96,15 +96,15 @@ func checkLiveness(w resource.World, node string, lives LivenessCheck) func(cont
 
 // LivenessCheck checks the machine of a node that sends no heartbeats. It returns what is still running
 // there, or "".
-type LivenessCheck func(context.Context, resource.World) (string, error)
+type LivenessCheck func(context.Context, resource.Env) (string, error)
 
 // NoHostCheck relies on the heartbeats only, because the machine must not be contacted.
-func NoHostCheck(context.Context, resource.World) (string, error) {
+func NoHostCheck(context.Context, resource.Env) (string, error) {
 	return "its machine was not checked", nil
 }
 
 // checkMachine checks the machine of a node. Without a connection it returns "".
-func (n Node) checkMachine(ctx context.Context, w resource.World) (string, error) {
+func (n Node) checkMachine(ctx context.Context, w resource.Env) (string, error) {
 	if !n.Reached {
 		return "", nil
 	}

@@ -55,7 +55,7 @@ const redundancyLimit = 15 * time.Second
 
 // checkRedundancy checks again that the other masters suffice. Draining may have taken long, and others may
 // have failed since the start of the run.
-func (in Inputs) checkRedundancy(ctx context.Context, w resource.World, n Node) error {
+func (in Inputs) checkRedundancy(ctx context.Context, w resource.Env, n Node) error {
 	var first []uint64 // the members that are removed up to this one
 	for _, o := range in.Nodes {
 		if o.Member != nil {
@@ -90,7 +90,7 @@ func (in Inputs) checkRedundancy(ctx context.Context, w resource.World, n Node) 
 // checkRedundancyAfter adds this check to the end of a step.
 func (in Inputs) checkRedundancyAfter(s resource.Step, n Node) resource.Step {
 	perform := s.Perform
-	s.Perform = func(ctx context.Context, w resource.World, c plan.Change) error {
+	s.Perform = func(ctx context.Context, w resource.Env, c plan.Change) error {
 		if err := perform(ctx, w, c); err != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ const stopLimit = 3 * time.Minute
 func (in Inputs) ControlPlaneStopped(n Node, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: plan.NewID(n.Name, "control-plane", "stopped"), Needs: slices.Clone(needs), Want: plan.State{"runs": "no"},
-		ReadState: func(ctx context.Context, _ resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, _ resource.Observation) (plan.State, error) {
 			h := in.Host(n.Name)
 			if h == nil {
 				return nil, fmt.Errorf("no connection to %s", n.Name)
@@ -126,7 +126,7 @@ func (in Inputs) ControlPlaneStopped(n Node, needs ...plan.ID) resource.Step {
 			}
 			return plan.State{"runs": "no"}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			h, err := w.Host(n.Name)
 			if err != nil {
 				return err

@@ -120,13 +120,13 @@ func Of(in Inputs, forgotten []plan.ID) Steps {
 				needs = append(needs, add(in.Snapshot(n, before...)))
 			}
 			if n.Reached {
-				check := func(ctx context.Context, w resource.World) error { return in.checkRedundancy(ctx, w, n) }
+				check := func(ctx context.Context, w resource.Env) error { return in.checkRedundancy(ctx, w, n) }
 				needs = append(needs, add(checkedBefore(in.ControlPlaneStopped(n, needs...), check)))
 			}
 			needs = in.LeaveEtcd(n, "there", add, needs)
 		}
 		if n.Reached {
-			check := func(ctx context.Context, w resource.World) error { return requireDrained(ctx, w.Cluster, n.Name) }
+			check := func(ctx context.Context, w resource.Env) error { return requireDrained(ctx, w.Cluster, n.Name) }
 			host := in.ResetHost(n, needs...)
 			host.Step = checkedBefore(host.Step, check)
 			needs = append(needs, add(host))
@@ -186,14 +186,14 @@ func (in Inputs) routesWithdrawn(n Node, f5 inventory.BigIP, needs ...plan.ID) r
 	return resource.Step{
 		ID: plan.NewID(f5.Name, "withdrawn", n.Name), Needs: needs, Condition: true, OnlyWaits: true,
 		Want: plan.State{"service routes": "none by way of it"},
-		ReadState: func(_ context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			text, err := state(seen.Hosts[f5.Name].Texts[facts.Routes])
 			if err != nil {
 				return nil, err
 			}
 			return plan.State{"service routes": text}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			shell, err := w.Host(f5.Name)
 			if err != nil {
 				return err
@@ -229,7 +229,7 @@ func (HostReset) VerifiedByApply() {}
 func (in Inputs) ResetHost(n Node, needs ...plan.ID) HostReset {
 	return HostReset{resource.Step{
 		ID: ResetID(n.On()), Needs: needs, Want: nil,
-		ReadState: func(ctx context.Context, _ resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, _ resource.Observation) (plan.State, error) {
 			h := in.Host(n.On())
 			if h == nil {
 				return nil, fmt.Errorf("no connection to %s", n.On())
@@ -237,7 +237,7 @@ func (in Inputs) ResetHost(n Node, needs ...plan.ID) HostReset {
 			traces, _, err := n.Made.Look(ctx, h)
 			return reset.State(traces), err
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			h, err := w.Host(n.On())
 			if err != nil {
 				return err
@@ -254,9 +254,9 @@ func (in Inputs) ResetHost(n Node, needs ...plan.ID) HostReset {
 func ResetID(host string) plan.ID { return plan.NewID(host, "reset", "drover") }
 
 // checkedBefore makes a step check something before it changes anything.
-func checkedBefore(s resource.Step, check func(context.Context, resource.World) error) resource.Step {
+func checkedBefore(s resource.Step, check func(context.Context, resource.Env) error) resource.Step {
 	perform := s.Perform
-	s.Perform = func(ctx context.Context, w resource.World, c plan.Change) error {
+	s.Perform = func(ctx context.Context, w resource.Env, c plan.Change) error {
 		if err := check(ctx, w); err != nil {
 			return err
 		}
@@ -274,7 +274,7 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 	}
 	return resource.Step{
 		ID: id(kind, name), Needs: needs, Want: nil,
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			use, err := nodeUse(ctx, seen.Cluster, name)
 			if err != nil {
 				return nil, err
@@ -297,7 +297,7 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 			}
 			return nil, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			api, err := w.Cluster.API(ctx)
 			if err != nil {
 				return err
@@ -340,7 +340,7 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 
 // requireNodeDown checks that a node whose machine was not reset is down. A running kubelet would keep its
 // pods, and if another machine takes over the name, both would report as the same node.
-func requireNodeDown(ctx context.Context, w resource.World, n Node) error {
+func requireNodeDown(ctx context.Context, w resource.Env, n Node) error {
 	if n.Reached {
 		return nil
 	}

@@ -54,14 +54,14 @@ func Cordon(node string, yes bool, needs ...plan.ID) resource.Step {
 	words := map[bool]string{true: "no", false: "yes"}
 	return resource.Step{
 		ID: id("cordon", node), Needs: needs, Want: plan.State{"schedulable": words[yes]},
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			use, err := nodeUse(ctx, seen.Cluster, node)
 			if err != nil {
 				return nil, err
 			}
 			return plan.State{"schedulable": words[use.Cordoned]}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			api, err := w.Cluster.API(ctx)
 			if err != nil {
 				return err
@@ -74,7 +74,7 @@ func Cordon(node string, yes bool, needs ...plan.ID) resource.Step {
 // cordonToRemove cordons a node and marks it as being removed.
 func cordonToRemove(node string, needs ...plan.ID) resource.Step {
 	s := Cordon(node, true, needs...)
-	s.Perform = func(ctx context.Context, w resource.World, _ plan.Change) error {
+	s.Perform = func(ctx context.Context, w resource.Env, _ plan.Change) error {
 		api, err := w.Cluster.API(ctx)
 		if err != nil {
 			return err
@@ -94,14 +94,14 @@ const announceDelay = 10 * time.Second
 func Exclude(node string, blind bool, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: id("exclude", node), Needs: needs, Want: plan.State{"announces services": "no"},
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			use, err := nodeUse(ctx, seen.Cluster, node)
 			if err != nil {
 				return nil, err
 			}
 			return plan.State{"announces services": map[bool]string{true: "no", false: "yes"}[use.Excluded]}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			api, err := w.Cluster.API(ctx)
 			if err != nil {
 				return err
@@ -125,7 +125,7 @@ func Exclude(node string, blind bool, needs ...plan.ID) resource.Step {
 func Include(node string) resource.Step {
 	return resource.Step{
 		ID: id("include", node), Want: plan.State{"kept from services by drover": "no"},
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			api, err := seen.Cluster.API(ctx)
 			if err != nil {
 				return nil, err
@@ -136,7 +136,7 @@ func Include(node string) resource.Step {
 			}
 			return plan.State{"kept from services by drover": map[bool]string{true: "yes", false: "no"}[by]}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			api, err := w.Cluster.API(ctx)
 			if err != nil {
 				return err
@@ -146,7 +146,7 @@ func Include(node string) resource.Step {
 	}
 }
 
-func nodeUse(ctx context.Context, access *cluster.Access, node string) (kube.NodeUse, error) {
+func nodeUse(ctx context.Context, access *cluster.Client, node string) (kube.NodeUse, error) {
 	api, err := access.API(ctx)
 	if err != nil {
 		return kube.NodeUse{}, err
@@ -164,7 +164,7 @@ func Drained(node string, lives LivenessCheck, d Drain, needs ...plan.ID) resour
 	return resource.Step{
 		ID: drainID(node), Needs: needs, Want: plan.State{"pods": "none"}, Condition: true, Serial: "drain",
 		OnlyWaits: true, // it mostly waits, and can be stopped at any time
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			api, err := seen.Cluster.API(ctx)
 			if err != nil {
 				return nil, err
@@ -179,7 +179,7 @@ func Drained(node string, lives LivenessCheck, d Drain, needs ...plan.ID) resour
 			}
 			return drainState(pods, use), nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			err := d.perform(ctx, w, node, checkLiveness(w, node, lives))
 			if err == nil {
 				return nil
@@ -203,7 +203,7 @@ func drainState(pods []corev1.Pod, use kube.NodeUse) plan.State {
 
 // requireDrained checks that no pods are on a node before its host is reset. Pods may have been scheduled
 // after the drain, by a scheduler that had not seen the cordon yet or by setting the node name.
-func requireDrained(ctx context.Context, access *cluster.Access, node string) error {
+func requireDrained(ctx context.Context, access *cluster.Client, node string) error {
 	api, err := access.API(ctx)
 	if err != nil {
 		return err
@@ -215,7 +215,7 @@ func requireDrained(ctx context.Context, access *cluster.Access, node string) er
 	return err
 }
 
-func (d Drain) perform(ctx context.Context, w resource.World, node string, life func(context.Context) (liveness, error)) error {
+func (d Drain) perform(ctx context.Context, w resource.Env, node string, life func(context.Context) (liveness, error)) error {
 	api, err := w.Cluster.API(ctx)
 	if err != nil {
 		return err

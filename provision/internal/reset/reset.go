@@ -158,7 +158,7 @@ func (h Host) Wipe(ctx context.Context, w host.Writer) error {
 // Forget removes what the fleet's lock keeps on a host, when nothing else of
 // drover's is there any more.
 func Forget(ctx context.Context, c lock.Conn) error {
-	res, err := c.Aside(ctx, host.Cmd{Argv: []string{"sh", "-c", forget, "drover-forget"}})
+	res, err := c.RunUnfenced(ctx, host.Cmd{Argv: []string{"sh", "-c", forget, "drover-forget"}})
 	if err == nil && res.Exit != 0 {
 		err = fmt.Errorf("%s: removing the fleet's lock: exit code %d: %s", c.Name(), res.Exit, strings.TrimSpace(string(res.Stderr)))
 	}

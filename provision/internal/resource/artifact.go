@@ -74,7 +74,7 @@ func (a Artifact) Scope() facts.Scope {
 // default it compares size, times and inode with the record that was written then: reading 600 MB
 // for digests would take a hundred times as long. With Verify it compares digests. Only they reveal
 // a failing disk, or a change after which the times were reset.
-func (a Artifact) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (a Artifact) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(ArtifactID(a.Host, a.Component))
 	if err != nil {
 		return nil, err
@@ -133,7 +133,7 @@ func parseRecordLine(line string) (recordLine, bool) {
 }
 
 // Apply downloads or receives the file, verifies and unpacks it, and switches to the new version.
-func (a Artifact) Apply(ctx context.Context, w World, _ plan.Change) error {
+func (a Artifact) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	h, err := w.Host(a.Host)
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func (a Artifact) Apply(ctx context.Context, w World, _ plan.Change) error {
 
 // fetch downloads or receives the file, verifies and unpacks it. It runs the lines of try where it was unpacked, and
 // those of then in the component's directory.
-func (a Artifact) fetch(ctx context.Context, w World, h host.Writer, try, then string) error {
+func (a Artifact) fetch(ctx context.Context, w Env, h host.Writer, try, then string) error {
 	if w.Peers == nil {
 		_, err := a.install(ctx, w, h, fanout.Source{}, try, then)
 		return err
@@ -159,7 +159,7 @@ func (a Artifact) fetch(ctx context.Context, w World, h host.Writer, try, then s
 
 // install installs the artifact from the given source. A copy from another host is verified like
 // any other file.
-func (a Artifact) install(ctx context.Context, w World, h host.Writer, way fanout.Source, try, then string) (host.Result, error) {
+func (a Artifact) install(ctx context.Context, w Env, h host.Writer, way fanout.Source, try, then string) (host.Result, error) {
 	if a.Push && way.URL == "" {
 		if err := w.Releases.Send(ctx, h, a.URL, a.SHA256, a.uploadPath()); err != nil {
 			return host.Result{}, err

@@ -192,7 +192,7 @@ func TestArtifactIsSent(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		return a.Apply(context.Background(), World{Hosts: map[string]host.Writer{"node-1": conn.Writer(ssh.Fence{})}, Releases: store}, plan.Change{})
+		return a.Apply(context.Background(), Env{Hosts: map[string]host.Writer{"node-1": conn.Writer(ssh.Fence{})}, Releases: store}, plan.Change{})
 	}
 	machine.Inject(hosttest.Fault{Match: "/sent", Do: hosttest.Cut, When: hosttest.Amid, Bytes: 1 << 20})
 	if err := apply(); err == nil || installed > 0 {

@@ -29,7 +29,7 @@ func (u Unit) notesBegun(c plan.Change) bool {
 
 // mayBeBegun reports whether an earlier run may have started the unit with its wanted inputs. A changed
 // input may have the same digest: a renewed certificate has.
-func (u Unit) mayBeBegun(w World, c plan.Change) bool {
+func (u Unit) mayBeBegun(w Env, c plan.Change) bool {
 	_, _, outdated := strings.Cut(c.Before["active"], ",") // such as "active, but its unit file has changed since"
 	return u.notesBegun(c) && c.Action == plan.Update && !outdated && !w.InputsChanged
 }

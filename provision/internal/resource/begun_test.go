@@ -144,15 +144,17 @@ func (m *machine) apply(input string) report.Report {
 	m.t.Helper()
 	file := resource.Step{
 		ID: "m1/file:/etc/input", Want: plan.State{"content": input},
-		ReadState: func(context.Context, resource.Seen) (plan.State, error) { return plan.State{"content": m.input}, nil },
-		Perform: func(context.Context, resource.World, plan.Change) error {
+		ReadState: func(context.Context, resource.Observation) (plan.State, error) {
+			return plan.State{"content": m.input}, nil
+		},
+		Perform: func(context.Context, resource.Env, plan.Change) error {
 			m.input = input
 			return nil
 		},
 	}
 	unit := resource.Unit{
 		Host: "m1", Name: server, Inputs: []plan.Item{file.Item()}, Deadline: 100 * time.Millisecond,
-		Ready: func(context.Context, resource.World, plan.Action) func(context.Context) error {
+		Ready: func(context.Context, resource.Env, plan.Action) func(context.Context) error {
 			return func(context.Context) error {
 				if !m.ready() {
 					return errors.New("not ready")
@@ -168,7 +170,7 @@ func (m *machine) apply(input string) report.Report {
 		item := r.Item()
 		items, all[item.ID] = append(items, item), r
 		if err == nil {
-			have[item.ID], err = r.Observe(m.t.Context(), resource.Seen{Hosts: map[string]facts.Snapshot{"m1": snap}})
+			have[item.ID], err = r.Observe(m.t.Context(), resource.Observation{Hosts: map[string]facts.Snapshot{"m1": snap}})
 		}
 	}
 	if err != nil {
@@ -179,7 +181,7 @@ func (m *machine) apply(input string) report.Report {
 		m.t.Fatal(err)
 	}
 	return engine.Engine{
-		Resources: all, World: resource.World{Hosts: map[string]host.Writer{"m1": m}}, Sink: discard{}, Now: time.Now, Look: m.look, PerHost: 1,
+		Resources: all, Env: resource.Env{Hosts: map[string]host.Writer{"m1": m}}, Sink: discard{}, Now: time.Now, Look: m.look, PerHost: 1,
 	}.Run(m.t.Context(), p)
 }
 

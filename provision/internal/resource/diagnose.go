@@ -11,12 +11,12 @@ import (
 // Diagnosable is a resource that can explain why a change of it failed.
 type Diagnosable interface {
 	// Evidence returns details for the user, in lines. It is empty if there are none.
-	Evidence(ctx context.Context, w World) string
+	Evidence(ctx context.Context, w Env) string
 }
 
 // Explained adds the evidence to the error of a failed change. Nothing is added if the run was
 // stopped or the host was lost.
-func Explained(ctx context.Context, r Resource, w World, err error) error {
+func Explained(ctx context.Context, r Resource, w Env, err error) error {
 	witness, ok := r.(Diagnosable)
 	if err == nil || !ok || ctx.Err() != nil || host.Lost(err) || errors.As(err, new(explainedError)) {
 		return err

@@ -26,7 +26,7 @@ func TestAUnitExplainsItself(t *testing.T) {
 			"@@drover-evidence@@ listeners\nsocket 7 00000000:094B\nholder 7 12 /system.slice/x.service no\t/x\tother\n@@drover-evidence@@ end\n")}
 	})
 	u := Unit{Host: "m1", Name: "etcd.service", Ports: []uint16{2379}}
-	w := World{Hosts: map[string]host.Writer{"m1": h}}
+	w := Env{Hosts: map[string]host.Writer{"m1": h}}
 	failed := u.Apply(t.Context(), w, plan.Change{Action: plan.Update})
 	err := Explained(t.Context(), u, w, failed)
 	var exit *host.ExitError
@@ -59,7 +59,7 @@ func TestAUnitExplainsItself(t *testing.T) {
 	if err := Explained(t.Context(), u, w, nil); err != nil {
 		t.Errorf("nothing failed: %v", err)
 	}
-	said := func(context.Context, World) string { return "pod x: no such image" }
+	said := func(context.Context, Env) string { return "pod x: no such image" }
 	for _, r := range []Resource{Gate{Explain: said}, Step{Explain: said}} {
 		if err := Explained(t.Context(), r, w, failed); !errors.Is(err, failed) || !strings.HasSuffix(err.Error(), "\npod x: no such image") {
 			t.Errorf("%v", err)
@@ -74,7 +74,7 @@ func TestAUnitThatRunsInVain(t *testing.T) {
 		t.Fatal(err)
 	}
 	u := Unit{Host: "m1", Name: "containerd.service", SmokeTest: "echo it has no ears 1>&2; exit 1\n", Deadline: time.Second}
-	err := u.Apply(t.Context(), World{Hosts: map[string]host.Writer{"m1": h}, Waiting: func(string) {}}, plan.Change{Action: plan.Create})
+	err := u.Apply(t.Context(), Env{Hosts: map[string]host.Writer{"m1": h}, Waiting: func(string) {}}, plan.Change{Action: plan.Create})
 	if err == nil || !strings.Contains(err.Error(), "it has no ears") {
 		t.Error(err)
 	}

@@ -111,7 +111,7 @@ func (c factContent) text() ([]byte, error) {
 func (f Fact) Scope() facts.Scope { return facts.Scope{Paths: []string{FactPath}} }
 
 // Observe returns the content, mode and owner of the fact.
-func (f Fact) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (f Fact) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(FactID(f.Host))
 	if err != nil {
 		return nil, err
@@ -173,4 +173,4 @@ func (f Fact) Files(plan.Change) ([]host.File, error) {
 }
 
 // Apply writes the fact.
-func (f Fact) Apply(ctx context.Context, w World, c plan.Change) error { return write(ctx, w, f, c) }
+func (f Fact) Apply(ctx context.Context, w Env, c plan.Change) error { return write(ctx, w, f, c) }

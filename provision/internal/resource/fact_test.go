@@ -22,7 +22,7 @@ func factOf(contents ...string) Fact {
 }
 
 // seenFact returns the observation of a host with this fact.
-func seenFact(text string, mode fs.FileMode) Seen {
+func seenFact(text string, mode fs.FileMode) Observation {
 	snap := facts.Snapshot{Files: map[string]facts.File{}, Texts: map[string]string{FactPath: text}}
 	snap.Files[FactPath] = facts.File{Mode: 0o777 & 0o644, Owner: "root:root", SHA256: "sha256:x"}
 	if mode != 0 {
@@ -30,7 +30,7 @@ func seenFact(text string, mode fs.FileMode) Seen {
 		f.Mode = mode
 		snap.Files[FactPath] = f
 	}
-	return Seen{Hosts: map[string]facts.Snapshot{"n": snap}}
+	return Observation{Hosts: map[string]facts.Snapshot{"n": snap}}
 }
 
 func written(t *testing.T, f Fact) string {
@@ -92,7 +92,7 @@ func TestFactNamesTheState(t *testing.T) {
 func TestFactChangedByOthers(t *testing.T) {
 	f := factOf("a1")
 	text := written(t, f)
-	for name, x := range map[string]Seen{
+	for name, x := range map[string]Observation{
 		"no JSON":            seenFact("x", 0),
 		"more":               seenFact(strings.Replace(text, `"role"`, `"more": 1, "role"`, 1), 0),
 		"another form":       seenFact(strings.ReplaceAll(text, " ", ""), 0),
@@ -107,7 +107,7 @@ func TestFactChangedByOthers(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, have, err)
 		}
 	}
-	have, err := f.Observe(t.Context(), Seen{Hosts: map[string]facts.Snapshot{"n": {}}})
+	have, err := f.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{"n": {}}})
 	if have != nil || err != nil {
 		t.Errorf("nothing is there: %v, %v", have, err)
 	}

@@ -85,7 +85,7 @@ func distribution(as []Artifact, hosts ...*shell) (*fanout.Peers, *warnings, uin
 func apply(t *testing.T, p *fanout.Peers, a Artifact, h *shell) error {
 	t.Helper()
 	a.Host = h.name
-	return a.Apply(t.Context(), World{Hosts: map[string]host.Writer{h.name: h}, Peers: p}, plan.Change{})
+	return a.Apply(t.Context(), Env{Hosts: map[string]host.Writer{h.name: h}, Peers: p}, plan.Change{})
 }
 
 func release(url, component, content string) Artifact {

@@ -44,7 +44,7 @@ func (f File) Item() plan.Item {
 func (f File) Scope() facts.Scope { return facts.Scope{Paths: []string{f.Path}} }
 
 // Observe returns the digest, mode and owner of the file.
-func (f File) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (f File) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(FileID(f.Host, f.Path))
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (f File) Files(plan.Change) ([]host.File, error) {
 }
 
 // Apply replaces the file.
-func (f File) Apply(ctx context.Context, w World, c plan.Change) error { return write(ctx, w, f, c) }
+func (f File) Apply(ctx context.Context, w Env, c plan.Change) error { return write(ctx, w, f, c) }
 
 func fileState(snap facts.Snapshot, p string) (plan.State, error) {
 	if _, dir := snap.Dirs[p]; dir {
@@ -100,7 +100,7 @@ func (d Dir) Item() plan.Item {
 func (d Dir) Scope() facts.Scope { return facts.Scope{Paths: []string{d.Path}} }
 
 // Observe returns the mode of the directory.
-func (d Dir) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (d Dir) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(d.Item().ID)
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (d Dir) Observe(_ context.Context, seen Seen) (plan.State, error) {
 }
 
 // Apply creates the directory. If a file has its path, that is an error; the file stays.
-func (d Dir) Apply(ctx context.Context, w World, _ plan.Change) error {
+func (d Dir) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	h, err := w.Host(d.Host)
 	if err != nil {
 		return err
@@ -138,7 +138,7 @@ func (f NoFile) Item() plan.Item { return plan.Item{ID: FileID(f.Host, f.Path), 
 func (f NoFile) Scope() facts.Scope { return facts.Scope{Paths: []string{f.Path}} }
 
 // Observe returns the state of the file, or nil if it does not exist.
-func (f NoFile) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (f NoFile) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(f.Item().ID)
 	if err != nil {
 		return nil, err
@@ -147,7 +147,7 @@ func (f NoFile) Observe(_ context.Context, seen Seen) (plan.State, error) {
 }
 
 // Apply deletes the file.
-func (f NoFile) Apply(ctx context.Context, w World, _ plan.Change) error {
+func (f NoFile) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	h, err := w.Host(f.Host)
 	if err != nil {
 		return err

@@ -22,12 +22,12 @@ type Gate struct {
 	// Again are dependencies after whose changes the condition is waited for, also if it is met before them.
 	// Without them, it only orders what comes before and after it.
 	Again []plan.ID
-	Check func(ctx context.Context, c *cluster.Access) error
+	Check func(ctx context.Context, c *cluster.Client) error
 	// Anew returns the check to use if the cluster could not be observed when the plan was made: the state
 	// that the API reports then may be outdated. It is called once per wait. If it is nil, Check is used.
-	Anew func() func(ctx context.Context, c *cluster.Access) error
+	Anew func() func(ctx context.Context, c *cluster.Client) error
 	// Explain returns details when the condition is not met. It may be nil.
-	Explain func(ctx context.Context, w World) string
+	Explain func(ctx context.Context, w Env) string
 }
 
 // GateID returns the ID of a gate.
@@ -45,7 +45,7 @@ func (g Gate) Scope() facts.Scope { return facts.Scope{} }
 const checkLimit = 15 * time.Second
 
 // Observe returns whether the condition is met, and if not, why.
-func (g Gate) Observe(ctx context.Context, seen Seen) (plan.State, error) {
+func (g Gate) Observe(ctx context.Context, seen Observation) (plan.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
 	err := g.Check(ctx, seen.Cluster)
@@ -59,7 +59,7 @@ func (g Gate) Observe(ctx context.Context, seen Seen) (plan.State, error) {
 }
 
 // Apply waits until the condition is met.
-func (g Gate) Apply(ctx context.Context, w World, c plan.Change) error {
+func (g Gate) Apply(ctx context.Context, w Env, c plan.Change) error {
 	check := g.Check
 	if g.Anew != nil && c.Action == plan.Look {
 		check = g.Anew()
@@ -71,9 +71,9 @@ func (g Gate) Apply(ctx context.Context, w World, c plan.Change) error {
 }
 
 // Evidence explains why the condition is not met.
-func (g Gate) Evidence(ctx context.Context, w World) string { return explain(ctx, w, g.Explain) }
+func (g Gate) Evidence(ctx context.Context, w Env) string { return explain(ctx, w, g.Explain) }
 
-func explain(ctx context.Context, w World, how func(context.Context, World) string) string {
+func explain(ctx context.Context, w Env, how func(context.Context, Env) string) string {
 	if how == nil {
 		return ""
 	}
@@ -95,10 +95,10 @@ type Step struct {
 	// IsLarge means that Perform takes long because of the size of its data.
 	IsLarge   bool
 	Reads     facts.Scope
-	ReadState func(ctx context.Context, seen Seen) (plan.State, error)
-	Perform   func(ctx context.Context, w World, c plan.Change) error
+	ReadState func(ctx context.Context, seen Observation) (plan.State, error)
+	Perform   func(ctx context.Context, w Env, c plan.Change) error
 	// Explain returns details when the step fails. It may be nil.
-	Explain func(ctx context.Context, w World) string
+	Explain func(ctx context.Context, w Env) string
 }
 
 // Item returns the wanted outcome of the step.
@@ -116,7 +116,7 @@ func (s Step) ChangesNothing() bool { return s.OnlyWaits }
 func (s Step) Large() bool { return s.IsLarge }
 
 // Observe returns the current state. It is unknown until the cluster exists.
-func (s Step) Observe(ctx context.Context, seen Seen) (plan.State, error) {
+func (s Step) Observe(ctx context.Context, seen Observation) (plan.State, error) {
 	state, err := s.ReadState(ctx, seen)
 	if errors.Is(err, cluster.ErrNoCluster) {
 		return plan.Unknown(), nil
@@ -128,7 +128,7 @@ func (s Step) Observe(ctx context.Context, seen Seen) (plan.State, error) {
 }
 
 // Apply performs the step.
-func (s Step) Apply(ctx context.Context, w World, c plan.Change) error { return s.Perform(ctx, w, c) }
+func (s Step) Apply(ctx context.Context, w Env, c plan.Change) error { return s.Perform(ctx, w, c) }
 
 // Evidence explains why the step failed.
-func (s Step) Evidence(ctx context.Context, w World) string { return explain(ctx, w, s.Explain) }
+func (s Step) Evidence(ctx context.Context, w Env) string { return explain(ctx, w, s.Explain) }

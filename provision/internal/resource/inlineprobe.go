@@ -21,7 +21,7 @@ type InlineProbe struct {
 
 // RunLast runs a shell script that is the last command of a change on a host, followed by the probe.
 // The script must stop at the first command that fails.
-func (w World) RunLast(ctx context.Context, h host.Writer, script string, limit time.Duration) (host.Result, error) {
+func (w Env) RunLast(ctx context.Context, h host.Writer, script string, limit time.Duration) (host.Result, error) {
 	text := wrapScript(script)
 	if w.InlineProbe != nil {
 		text += host.Then(w.InlineProbe.Script)
@@ -34,7 +34,7 @@ func (w World) RunLast(ctx context.Context, h host.Writer, script string, limit 
 }
 
 // WriteLast writes files as the last command of a change on a host, followed by the probe.
-func (w World) WriteLast(ctx context.Context, h host.Writer, files ...host.File) error {
+func (w Env) WriteLast(ctx context.Context, h host.Writer, files ...host.File) error {
 	also, ok := h.(host.WritesAndLooks)
 	if w.InlineProbe == nil || !ok {
 		return h.WriteFiles(ctx, files)
@@ -47,7 +47,7 @@ func (w World) WriteLast(ctx context.Context, h host.Writer, files ...host.File)
 }
 
 // DiscardProbe discards the result of the probe, because the change goes on after Last.
-func (w World) DiscardProbe() {
+func (w Env) DiscardProbe() {
 	if w.InlineProbe != nil {
 		w.InlineProbe.Output = nil
 	}

@@ -82,7 +82,7 @@ func ContentOf(value any) string {
 func (o Object) Scope() facts.Scope { return facts.Scope{} }
 
 // Observe asks the API what an apply would change.
-func (o Object) Observe(ctx context.Context, seen Seen) (plan.State, error) {
+func (o Object) Observe(ctx context.Context, seen Observation) (plan.State, error) {
 	c, err := seen.Cluster.API(ctx)
 	if errors.Is(err, cluster.ErrNoCluster) {
 		return plan.Unknown(), nil
@@ -134,7 +134,7 @@ const (
 )
 
 // Apply applies the object.
-func (o Object) Apply(ctx context.Context, w World, _ plan.Change) error {
+func (o Object) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	return applyWithRetry(ctx, kube.KeyOf(o.Object).String(), func(ctx context.Context) error {
 		c, err := w.Cluster.API(ctx)
 		if err != nil {

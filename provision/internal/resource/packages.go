@@ -40,7 +40,7 @@ func (p Packages) Scope() facts.Scope {
 }
 
 // Observe returns which packages are installed.
-func (p Packages) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (p Packages) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(PackagesID(p.Host))
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (p Packages) Observe(_ context.Context, seen Seen) (plan.State, error) {
 const installLimit = 10 * time.Minute
 
 // Apply installs the missing packages. It does not upgrade, configure or start anything else.
-func (p Packages) Apply(ctx context.Context, w World, c plan.Change) error {
+func (p Packages) Apply(ctx context.Context, w Env, c plan.Change) error {
 	h, err := w.Host(p.Host)
 	if err != nil {
 		return err

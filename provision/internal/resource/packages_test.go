@@ -22,12 +22,12 @@ var somePackages = Packages{Host: "n1", Packages: []ospackage.Package{
 
 // Packages are recognized by their programs.
 func TestPackagesAreObserved(t *testing.T) {
-	have, err := somePackages.Observe(t.Context(), Seen{Hosts: map[string]facts.Snapshot{"n1": {Commands: map[string]bool{"nft": true}}}})
+	have, err := somePackages.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{"n1": {Commands: map[string]bool{"nft": true}}}})
 	want := plan.State{"nftables": "installed", "haproxy": "missing", "conntrack": "missing"}
 	if d := cmp.Diff(want, have); err != nil || d != "" {
 		t.Errorf("%v\n%s", err, d)
 	}
-	if _, err := somePackages.Observe(t.Context(), Seen{}); err == nil {
+	if _, err := somePackages.Observe(t.Context(), Observation{}); err == nil {
 		t.Error("a host that was not looked at lacks nothing")
 	}
 }

@@ -24,9 +24,9 @@ type Resource interface {
 	// Scope returns what Observe reads on the item's host.
 	Scope() facts.Scope
 	// Observe returns the current state. It changes nothing.
-	Observe(ctx context.Context, seen Seen) (plan.State, error)
+	Observe(ctx context.Context, seen Observation) (plan.State, error)
 	// Apply establishes the wanted state. It is only called for a pending change.
-	Apply(ctx context.Context, w World, c plan.Change) error
+	Apply(ctx context.Context, w Env, c plan.Change) error
 }
 
 // FileSet is a resource that consists of files only. Files that are due on a host at the same time
@@ -48,7 +48,7 @@ type Disruptable interface {
 	Resource
 	// CanDisrupt returns nil if the resource may be disrupted now. Otherwise the error says which
 	// replicas are missing. It changes nothing.
-	CanDisrupt(ctx context.Context, w World) error
+	CanDisrupt(ctx context.Context, w Env) error
 	// OutOfService reports whether the resource was out of service when it was observed, so that a change
 	// disrupts nothing.
 	OutOfService(before plan.State) bool
@@ -69,7 +69,7 @@ func InTurn(unit, input Resource) bool {
 }
 
 // write writes the files of a single Written resource.
-func write(ctx context.Context, w World, r FileSet, c plan.Change) error {
+func write(ctx context.Context, w Env, r FileSet, c plan.Change) error {
 	files, err := r.Files(c)
 	if err != nil {
 		return err
@@ -81,17 +81,17 @@ func write(ctx context.Context, w World, r FileSet, c plan.Change) error {
 	return h.WriteFiles(ctx, files)
 }
 
-// Seen is the input of an observation.
-type Seen struct {
+// Observation is the input of an observation.
+type Observation struct {
 	Hosts map[string]facts.Snapshot
 	// Cluster is a client of the cluster. It returns ErrNoCluster while there is none.
-	Cluster *cluster.Access
+	Cluster *cluster.Client
 }
 
-// World gives a change access to hosts and the cluster. Only the engine creates one.
-type World struct {
+// Env gives a change access to hosts and the cluster. Only the engine creates one.
+type Env struct {
 	Hosts   map[string]host.Writer
-	Cluster *cluster.Access
+	Cluster *cluster.Client
 	// Releases sends release files to hosts that do not download them.
 	Releases *artifact.Store
 	// Peers lets hosts share downloads. nil disables sharing.
@@ -108,14 +108,14 @@ type World struct {
 }
 
 // AddNote passes a remark for the user to Note.
-func (w World) AddNote(text string) {
+func (w Env) AddNote(text string) {
 	if w.Note != nil {
 		w.Note(text)
 	}
 }
 
 // Host returns the writer of a host.
-func (w World) Host(name string) (host.Writer, error) {
+func (w Env) Host(name string) (host.Writer, error) {
 	h, ok := w.Hosts[name]
 	if !ok {
 		return nil, fmt.Errorf("no connection to %s", name)
@@ -124,7 +124,7 @@ func (w World) Host(name string) (host.Writer, error) {
 }
 
 // snapshot returns the facts of the host that an ID belongs to.
-func (s Seen) snapshot(id plan.ID) (facts.Snapshot, error) {
+func (s Observation) snapshot(id plan.ID) (facts.Snapshot, error) {
 	snap, ok := s.Hosts[id.Host()]
 	if !ok {
 		return snap, fmt.Errorf("%s: its host was not probed", id)

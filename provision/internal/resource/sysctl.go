@@ -34,7 +34,7 @@ func (s Sysctls) Scope() facts.Scope {
 }
 
 // Observe returns the current values. A setting that the kernel lacks is "absent".
-func (s Sysctls) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (s Sysctls) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(SysctlsID(s.Host))
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func (s Sysctls) Observe(_ context.Context, seen Seen) (plan.State, error) {
 }
 
 // Apply sets the values that differ.
-func (s Sysctls) Apply(ctx context.Context, w World, c plan.Change) error {
+func (s Sysctls) Apply(ctx context.Context, w Env, c plan.Change) error {
 	h, err := w.Host(s.Host)
 	if err != nil {
 		return err

@@ -35,7 +35,7 @@ func (s Shared) Item() plan.Item {
 func (s Shared) Scope() facts.Scope { return facts.Scope{Paths: []string{s.File.Path}} }
 
 // Observe returns whether the file has the cluster's content.
-func (s Shared) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (s Shared) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(FileID(s.Host, s.File.Path))
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (s Shared) Files(plan.Change) ([]host.File, error) {
 }
 
 // Apply writes the file.
-func (s Shared) Apply(ctx context.Context, w World, c plan.Change) error { return write(ctx, w, s, c) }
+func (s Shared) Apply(ctx context.Context, w Env, c plan.Change) error { return write(ctx, w, s, c) }
 
 func ofPKI(f pki.File, content []byte) host.File {
 	return host.File{Path: f.Path, Content: content, FileMeta: host.FileMeta{Mode: f.Mode, Owner: f.Owner}}
@@ -94,7 +94,7 @@ func (c Certificate) Scope() facts.Scope {
 
 // Observe returns the properties of the certificate. A malformed certificate is a state that needs
 // a replacement, not an error.
-func (c Certificate) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (c Certificate) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(CertificateID(c.Host, c.Cert.Name))
 	if err != nil {
 		return nil, err
@@ -134,6 +134,6 @@ func (c Certificate) Files(plan.Change) ([]host.File, error) {
 }
 
 // Apply issues a new certificate.
-func (c Certificate) Apply(ctx context.Context, w World, change plan.Change) error {
+func (c Certificate) Apply(ctx context.Context, w Env, change plan.Change) error {
 	return write(ctx, w, c, change)
 }

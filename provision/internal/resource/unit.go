@@ -35,11 +35,11 @@ type Unit struct {
 	Verb string
 	// CheckDisruption is called before an existing unit is changed. An error says why the service cannot do
 	// without this unit now. nil means that every change is allowed.
-	CheckDisruption func(ctx context.Context, w World) error
+	CheckDisruption func(ctx context.Context, w Env) error
 	// Ready is called before a start and returns a check that is repeated after the start until it
 	// succeeds. The check can thus compare the state before and after the start. nil means no
 	// check.
-	Ready func(ctx context.Context, w World, a plan.Action) func(context.Context) error
+	Ready func(ctx context.Context, w Env, a plan.Action) func(context.Context) error
 	// Prepare is a script that prepares the host for a start with new inputs. It may stop the unit.
 	// It must do nothing when nothing needs to be prepared.
 	Prepare string
@@ -90,7 +90,7 @@ func (u Unit) startedFile() string { return under(StartedDir, u.Name+".drover") 
 
 // Observe returns whether the unit is active and enabled, and the digest of the inputs that it was
 // started with.
-func (u Unit) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (u Unit) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(UnitID(u.Host, u.Name))
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (u Unit) Observe(_ context.Context, seen Seen) (plan.State, error) {
 }
 
 // CanDisrupt returns an error if the service cannot do without the unit now.
-func (u Unit) CanDisrupt(ctx context.Context, w World) error {
+func (u Unit) CanDisrupt(ctx context.Context, w Env) error {
 	if u.CheckDisruption == nil {
 		return nil
 	}
@@ -173,7 +173,7 @@ func (e *DisruptionError) Error() string {
 func (e *DisruptionError) Unwrap() error { return e.Err }
 
 // Apply starts or restarts the unit so that it reads its inputs.
-func (u Unit) Apply(ctx context.Context, w World, c plan.Change) error {
+func (u Unit) Apply(ctx context.Context, w Env, c plan.Change) error {
 	err := u.start(ctx, w, c)
 	if err == nil || !u.mayGoBack(c.Action) || errors.As(err, new(*DisruptionError)) {
 		return err
@@ -183,7 +183,7 @@ func (u Unit) Apply(ctx context.Context, w World, c plan.Change) error {
 
 func (u Unit) limit() time.Duration { return cmp.Or(u.Deadline, time.Minute) }
 
-func (u Unit) start(ctx context.Context, w World, c plan.Change) error {
+func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 	h, err := w.Host(u.Host)
 	if err != nil {
 		return err
@@ -296,7 +296,7 @@ func (u Unit) minUptime(a plan.Action) time.Duration {
 }
 
 // waitUntilUp waits until the unit is active and ready.
-func (u Unit) waitUntilUp(ctx context.Context, w World, h host.Reader, a plan.Action, ready func(context.Context) error, limit time.Duration) error {
+func (u Unit) waitUntilUp(ctx context.Context, w Env, h host.Reader, a plan.Action, ready func(context.Context) error, limit time.Duration) error {
 	looked := time.Now() // the start script has just queried systemd
 	if ready == nil {
 		looked = time.Time{}
@@ -380,7 +380,7 @@ systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; cat /p
 }
 
 // Evidence returns what the host logged about the unit.
-func (u Unit) Evidence(ctx context.Context, w World) string {
+func (u Unit) Evidence(ctx context.Context, w Env) string {
 	h, err := w.Host(u.Host)
 	if err != nil {
 		return ""

@@ -30,7 +30,7 @@ func (r Release) Item() plan.Item {
 }
 
 // Observe returns whether the version is installed, and whether its files are intact.
-func (r Release) Observe(_ context.Context, seen Seen) (plan.State, error) {
+func (r Release) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(ReleaseID(r.Host, r.Component))
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (r Release) Observe(_ context.Context, seen Seen) (plan.State, error) {
 
 // Apply downloads or receives the file, verifies and unpacks it. It runs the program once: one that this host
 // cannot run fails before the version in use is stopped. Versions before the one in use are deleted.
-func (r Release) Apply(ctx context.Context, w World, _ plan.Change) error {
+func (r Release) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	h, err := w.Host(r.Host)
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (u Unit) mayGoBack(a plan.Action) bool {
 }
 
 // keep deletes the links to the previous versions after the unit has run with the new ones.
-func (u Unit) keep(ctx context.Context, w World) error {
+func (u Unit) keep(ctx context.Context, w Env) error {
 	h, err := w.Host(u.Host)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (u Unit) keep(ctx context.Context, w World) error {
 
 // switchBack switches the unit's programs back to their previous versions and starts it with them. It returns
 // why the new version does not run, and what runs now.
-func (u Unit) switchBack(ctx context.Context, w World, c plan.Change, failed error) error {
+func (u Unit) switchBack(ctx context.Context, w Env, c plan.Change, failed error) error {
 	h, err := w.Host(u.Host)
 	if err != nil || ctx.Err() != nil || host.Lost(failed) {
 		return failed
@@ -148,7 +148,7 @@ func (u Unit) switchBack(ctx context.Context, w World, c plan.Change, failed err
 
 // runPrevious switches to the previous versions and waits until the unit runs with them. It returns them, or ""
 // if there are none.
-func (u Unit) runPrevious(ctx context.Context, w World, h host.Writer, c plan.Change) (versions string, err error) {
+func (u Unit) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.Change) (versions string, err error) {
 	var ready func(context.Context) error
 	if u.Ready != nil {
 		ready = u.Ready(ctx, w, c.Action)

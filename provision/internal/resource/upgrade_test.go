@@ -87,7 +87,7 @@ func (h *upgradedHost) WriteFiles(_ context.Context, files []host.File) error {
 }
 
 // restarted is a check of a unit: what runs is another than before.
-func (h *upgradedHost) restarted(context.Context, World, plan.Action) func(context.Context) error {
+func (h *upgradedHost) restarted(context.Context, Env, plan.Action) func(context.Context) error {
 	runs := func() string { text, _ := os.ReadFile(filepath.Join(h.bin, "runs")); return string(text) }
 	before := runs()
 	return func(context.Context) error {
@@ -127,7 +127,7 @@ func TestUpgradeOfAUnit(t *testing.T) {
 		return a
 	}
 	h := newUpgradedHost(t)
-	w := World{Hosts: map[string]host.Writer{"node-1": h}}
+	w := Env{Hosts: map[string]host.Writer{"node-1": h}}
 	install := func(a Artifact, then string) error {
 		text := map[string]string{"1.0.1": "good", "1.0.2": "good", "1.0.3": "bad", "1.0.4": "good", "1.0.5": "dies"}[a.Version]
 		if err := os.MkdirAll(filepath.Join(h.top, "kubelet"), 0o755); err != nil {
@@ -205,7 +205,7 @@ func TestReleaseThatDoesNotRun(t *testing.T) {
 // last version that has run.
 func TestUpgradeAfterAnInterruptedOne(t *testing.T) {
 	h := newUpgradedHost(t)
-	w := World{Hosts: map[string]host.Writer{"node-1": h}}
+	w := Env{Hosts: map[string]host.Writer{"node-1": h}}
 	dir := filepath.Join(h.top, "kubelet")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)

@@ -79,7 +79,7 @@ func TestFilesAreVerified(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				s, err := a.Observe(t.Context(), Seen{Hosts: map[string]facts.Snapshot{a.Host: snap}})
+				s, err := a.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{a.Host: snap}})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -133,7 +133,7 @@ func TestRecordIsOfFilesAlone(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s, err := a.Observe(t.Context(), Seen{Hosts: map[string]facts.Snapshot{a.Host: snap}})
+			s, err := a.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{a.Host: snap}})
 			if err != nil || s["files"] != "intact" {
 				t.Errorf("%q, %v", s["files"], err)
 			}
@@ -214,7 +214,7 @@ func TestUnverifiedIsNotRead(t *testing.T) {
 	}
 	for verify, want := range map[bool]string{false: "intact", true: "changed: kubelet"} {
 		a.Verify = verify
-		have, err := a.Observe(t.Context(), Seen{Hosts: map[string]facts.Snapshot{"node-1": snap}})
+		have, err := a.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{"node-1": snap}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -241,7 +241,7 @@ func TestIdleUnits(t *testing.T) {
 func TestReloadingUnitRuns(t *testing.T) {
 	u := Unit{Host: "node-1", Name: "drover-haproxy.service"}
 	for is, want := range map[string]string{"active": "active", "reloading": "active", "activating": "activating", "failed": "failed"} {
-		have, err := u.Observe(t.Context(), Seen{Hosts: map[string]facts.Snapshot{"node-1": {Units: map[string]facts.Unit{u.Name: {Load: "loaded", Active: is}}}}})
+		have, err := u.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{"node-1": {Units: map[string]facts.Unit{u.Name: {Load: "loaded", Active: is}}}}})
 		if err != nil || have["active"] != want {
 			t.Errorf("%s: %q %v, want %q", is, have["active"], err, want)
 		}
@@ -253,7 +253,7 @@ func TestReloadingUnitRuns(t *testing.T) {
 func TestAProxyThatIsGone(t *testing.T) {
 	for verb, want := range map[string]string{"": "active, but with a proxy that is no longer configured", "reload-or-restart": "active"} {
 		u := Unit{Host: "node-1", Name: "kubelet.service", Verb: verb}
-		have, err := u.Observe(t.Context(), Seen{Hosts: map[string]facts.Snapshot{"node-1": {Units: map[string]facts.Unit{u.Name: {Load: "loaded", Active: "active", Proxy: true}}}}})
+		have, err := u.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{"node-1": {Units: map[string]facts.Unit{u.Name: {Load: "loaded", Active: "active", Proxy: true}}}}})
 		if err != nil || have["active"] != want || u.Down(have) {
 			t.Errorf("%q: %q %v, want %q", verb, have["active"], err, want)
 		}

@@ -85,8 +85,8 @@ func (c *Conn) Close() error {
 	return nil
 }
 
-// GiveUp breaks the connection for a reason, which all that runs over it then tells.
-func (c *Conn) GiveUp(why error) { c.link.fail(why) }
+// Abort breaks the connection for a reason, which all that runs over it then tells.
+func (c *Conn) Abort(why error) { c.link.fail(why) }
 
 func (c *Conn) unreachable(op string, err error) error {
 	e := &host.UnreachableError{Host: c.hop.Name, Op: op, Err: err}

@@ -27,15 +27,15 @@ type process struct {
 	sendErr  error           // of reading stdin; read after run
 	hold     <-chan struct{} // when not nil, stdin ends only after it was closed
 	moved    *traffic
-	leash
+	canceler
 }
 
 // traffic counts a command's bytes while others may already look: a command that
 // was given up may still be at it.
 type traffic struct{ sent, received atomic.Int64 }
 
-// leash is how somebody else ends a session.
-type leash struct {
+// canceler is how somebody else ends a session.
+type canceler struct {
 	mu      sync.Mutex
 	session *ssh.Session
 	aborted bool
@@ -79,7 +79,7 @@ func (p *process) run(l *link) error {
 }
 
 // adopt makes the session known to abort, unless that was faster.
-func (l *leash) adopt(s *ssh.Session) bool {
+func (l *canceler) adopt(s *ssh.Session) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.session = s
@@ -88,7 +88,7 @@ func (l *leash) adopt(s *ssh.Session) bool {
 
 // abort closes the session from another goroutine without waiting: the
 // connection may be the very thing that does not answer.
-func (l *leash) abort() {
+func (l *canceler) abort() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.aborted = true

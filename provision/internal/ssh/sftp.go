@@ -21,7 +21,7 @@ const inFlight = 64
 // transfer is one file on its way over SFTP, in a session of its own: one that
 // hangs spoils no other.
 type transfer struct {
-	leash
+	canceler
 	moved atomic.Int64 // bytes of the session in both directions
 	from  source       // read after run
 }

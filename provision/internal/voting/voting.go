@@ -32,13 +32,13 @@ func Snapshot(before string, now func() time.Time, but func(etcd.Member) bool, n
 	want := plan.State{"snapshot": "verified"}
 	return resource.Step{
 		ID: SnapshotID(before), Needs: needs, Want: want,
-		ReadState: func(context.Context, resource.Seen) (plan.State, error) {
+		ReadState: func(context.Context, resource.Observation) (plan.State, error) {
 			if !taken {
 				return nil, nil
 			}
 			return want, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			t, err := take(ctx, w.Cluster, w.Host, now(), but)
 			if err != nil {
 				return err
@@ -51,7 +51,7 @@ func Snapshot(before string, now func() time.Time, but func(etcd.Member) bool, n
 }
 
 // take takes a snapshot of etcd on one of the masters. Masters without a connection are skipped.
-func take(ctx context.Context, access *cluster.Access, reached func(string) (host.Writer, error), now time.Time, but func(etcd.Member) bool) (snapshot.Taken, error) {
+func take(ctx context.Context, access *cluster.Client, reached func(string) (host.Writer, error), now time.Time, but func(etcd.Member) bool) (snapshot.Taken, error) {
 	masters, err := voters(ctx, access, but)
 	if err != nil {
 		return snapshot.Taken{}, err
@@ -73,7 +73,7 @@ func take(ctx context.Context, access *cluster.Access, reached func(string) (hos
 
 // voters returns the masters with a voting member. The leader comes last, because it has the most
 // work.
-func voters(ctx context.Context, access *cluster.Access, but func(etcd.Member) bool) ([]string, error) {
+func voters(ctx context.Context, access *cluster.Client, but func(etcd.Member) bool) ([]string, error) {
 	s, err := access.EtcdStatus(ctx)
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ type Removal struct {
 func (r Removal) Gone(needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: r.ID, Needs: needs, Serial: r.Serial,
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			there := plan.State{"member": r.What}
 			m, err := Member(ctx, seen, func(m etcd.Member) bool { return m.ID == r.Member.ID })
 			switch {
@@ -117,7 +117,7 @@ func (r Removal) Gone(needs ...plan.ID) resource.Step {
 			}
 			return there, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			return RetryUntilDone(ctx, w, "etcd to be without "+r.Member.String(), ChangeLimit, func(ctx context.Context, c *etcd.Client) error {
 				if err := c.MoveLeader(ctx, r.Member.ID, r.NotLeaders...); err != nil {
 					return err
@@ -133,7 +133,7 @@ func (r Removal) Gone(needs ...plan.ID) resource.Step {
 func (r Removal) MoveLeader(name string, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: plan.NewID(plan.ClusterHost, "etcd-lead", name), Needs: needs, Serial: r.Serial, Want: plan.State{"leads": "no"},
-		ReadState: func(ctx context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			client, err := seen.Cluster.Etcd()
 			if err != nil {
 				return nil, err
@@ -146,7 +146,7 @@ func (r Removal) MoveLeader(name string, needs ...plan.ID) resource.Step {
 			leads := slices.ContainsFunc(s.Members, func(m etcd.MemberStatus) bool { return m.ID == r.Member.ID && m.Leader })
 			return plan.State{"leads": map[bool]string{true: "yes", false: "no"}[leads]}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			return RetryUntilDone(ctx, w, "another etcd than that of "+name+" to lead", ChangeLimit, func(ctx context.Context, c *etcd.Client) error {
 				return c.MoveLeader(ctx, r.Member.ID, r.NotLeaders...)
 			})
@@ -155,7 +155,7 @@ func (r Removal) MoveLeader(name string, needs ...plan.ID) resource.Step {
 }
 
 // RetryUntilDone retries a change of etcd's membership until it succeeds.
-func RetryUntilDone(ctx context.Context, w resource.World, what string, limit time.Duration, do func(context.Context, *etcd.Client) error) error {
+func RetryUntilDone(ctx context.Context, w resource.Env, what string, limit time.Duration, do func(context.Context, *etcd.Client) error) error {
 	client, err := w.Cluster.Etcd()
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func RetryUntilDone(ctx context.Context, w resource.World, what string, limit ti
 }
 
 // Member returns the member that matches, as confirmed by the quorum, or nil.
-func Member(ctx context.Context, seen resource.Seen, meant func(etcd.Member) bool) (*etcd.Member, error) {
+func Member(ctx context.Context, seen resource.Observation, meant func(etcd.Member) bool) (*etcd.Member, error) {
 	members, err := seen.Cluster.EtcdQuorumMembers(ctx)
 	if err != nil {
 		return nil, err

@@ -37,14 +37,14 @@ func (r *resetting) forgetNeighbors(needs []plan.ID) {
 func neighborsRemoved(peering bgp.Peering, f5 string, needs []plan.ID) resource.Step {
 	return resource.Step{
 		ID: desired.NeighborsID(f5), Needs: needs, Want: nil,
-		ReadState: func(_ context.Context, seen resource.Seen) (plan.State, error) {
+		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			lines, err := bgp.Removal(seen.Hosts[f5].Texts[facts.RunningConfig], peering)
 			if err != nil || len(lines) == 0 {
 				return nil, err
 			}
 			return plan.State{"to remove": strings.Join(lines, "\n")}, nil
 		},
-		Perform: func(ctx context.Context, w resource.World, c plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, c plan.Change) error {
 			shell, err := w.Host(f5)
 			if err != nil {
 				return err

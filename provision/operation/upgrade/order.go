@@ -54,7 +54,7 @@ func inOrder(p *operation.Proposal, in operation.Input) {
 	first, then, sick := parts.split(p, in)
 	releases := resource.Gate{
 		Name: "releases", What: "all hosts to have the new releases", Limit: time.Minute,
-		Check: func(context.Context, *cluster.Access) error { return nil },
+		Check: func(context.Context, *cluster.Client) error { return nil },
 	}
 	for _, host := range slices.Concat(first, then) { // a node that is not Ready may have a full disk
 		releases.Again = append(releases.Again, parts.releases[host]...)
@@ -75,7 +75,7 @@ func inOrder(p *operation.Proposal, in operation.Input) {
 		}
 		gate := resource.Gate{
 			Name: fmt.Sprintf("wave-%d", n), What: "these nodes to be Ready again: " + listing.Short(hosts, 3), Limit: readyLimit,
-			Check: func(ctx context.Context, c *cluster.Access) error { return c.NodesReady(ctx, hosts...) },
+			Check: func(ctx context.Context, c *cluster.Client) error { return c.NodesReady(ctx, hosts...) },
 		}
 		for _, host := range hosts {
 			gate.Again = append(gate.Again, upgradeNode(host, earlier, last)...)

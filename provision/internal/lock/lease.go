@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Held is the lock while it is held. Its context ends when it is lost.
-type Held struct {
+// Lease is the lock while it is held. Its context ends when it is lost.
+type Lease struct {
 	Epoch uint64 // 0 of one that is not fenced
 	Claim Claim
 	// Fresh reports that nobody held the lock since the look that Request.Seen is of,
@@ -30,9 +30,9 @@ type Held struct {
 }
 
 // hold is what was taken.
-func (f Fleet) hold(ctx context.Context, r Request, epoch uint64, won map[string]Conn, began time.Time) *Held {
-	h := &Held{
-		Epoch: epoch, Claim: r.Claim, Fresh: !r.Seen.Held && epoch == r.Seen.Epoch+1,
+func (f Fleet) hold(ctx context.Context, r Request, epoch uint64, won map[string]Conn, began time.Time) *Lease {
+	h := &Lease{
+		Epoch: epoch, Claim: r.Claim, Fresh: !r.Observed.Held && epoch == r.Observed.Epoch+1,
 		fleet: f, good: began,
 	}
 	for _, m := range f.Masters {
@@ -46,7 +46,7 @@ func (f Fleet) hold(ctx context.Context, r Request, epoch uint64, won map[string
 
 // keep begins to renew it. The run may be stopped and still clean up: the lease is
 // renewed until it is given back.
-func (h *Held) keep(ctx context.Context) {
+func (h *Lease) keep(ctx context.Context) {
 	renewal, stop := context.WithCancel(context.WithoutCancel(ctx))
 	h.stop, h.ended = stop, make(chan struct{})
 	go h.renew(renewal)
@@ -54,18 +54,18 @@ func (h *Held) keep(ctx context.Context) {
 
 // Unfenced is for a run beside which no other can have the lock, because too few masters are
 // left. It claims nothing, and holds off nothing.
-func Unfenced(ctx context.Context, c Claim) *Held {
-	h := &Held{Claim: c, Fresh: true, stop: func() {}, ended: make(chan struct{})}
+func Unfenced(ctx context.Context, c Claim) *Lease {
+	h := &Lease{Claim: c, Fresh: true, stop: func() {}, ended: make(chan struct{})}
 	close(h.ended) // there is no renewal
 	h.ctx, h.cancel = context.WithCancelCause(ctx)
 	return h
 }
 
 // Context ends with the one the lock was taken in, and when the lock is lost.
-func (h *Held) Context() context.Context { return h.ctx }
+func (h *Lease) Context() context.Context { return h.ctx }
 
 // Masters are those that have the claim.
-func (h *Held) Masters() []string {
+func (h *Lease) Masters() []string {
 	var names []string
 	for _, m := range h.masters {
 		names = append(names, m.Name())
@@ -74,22 +74,22 @@ func (h *Held) Masters() []string {
 }
 
 // margin is how long before the lease's end nothing may be under way any more.
-func (h *Held) margin() time.Duration { return h.fleet.Lease / 20 }
+func (h *Lease) margin() time.Duration { return h.fleet.TTL / 20 }
 
 // left is how long something may be written yet. The monotonic clock may stand
 // still while a machine sleeps, and the other one may be set: what has passed is
 // what the faster of the two says.
-func (h *Held) left() time.Duration {
+func (h *Lease) left() time.Duration {
 	h.mu.Lock()
 	good := h.good
 	h.mu.Unlock()
 	now := h.fleet.clock.now()
 	passed := max(now.Sub(good), now.Round(0).Sub(good.Round(0)))
-	return h.fleet.Lease - h.margin() - passed
+	return h.fleet.TTL - h.margin() - passed
 }
 
 // Check is nil while the lock is held for certain.
-func (h *Held) Check() error {
+func (h *Lease) Check() error {
 	if h.Epoch > 0 && h.left() <= 0 {
 		h.lose(&LostError{Why: "its lease ended and could not be renewed in time"})
 	}
@@ -99,7 +99,7 @@ func (h *Held) Check() error {
 }
 
 // lose ends it. The run may have been stopped before, for a reason of its own.
-func (h *Held) lose(why *LostError) {
+func (h *Lease) lose(why *LostError) {
 	h.mu.Lock()
 	if h.lost == nil {
 		h.lost = why
@@ -109,7 +109,7 @@ func (h *Held) lose(why *LostError) {
 }
 
 // Permit is a context for one write: it ends before the lease does.
-func (h *Held) Permit(ctx context.Context) (context.Context, context.CancelFunc, error) {
+func (h *Lease) Permit(ctx context.Context) (context.Context, context.CancelFunc, error) {
 	if err := h.Check(); err != nil {
 		return ctx, func() {}, err
 	}
@@ -120,14 +120,14 @@ func (h *Held) Permit(ctx context.Context) (context.Context, context.CancelFunc,
 	return ctx, cancel, nil
 }
 
-// Lost says that a host knows a later holder.
-func (h *Held) Lost(why string) { h.lose(&LostError{Why: why}) }
+// MarkLost says that a host knows a later holder.
+func (h *Lease) MarkLost(why string) { h.lose(&LostError{Why: why}) }
 
 // renew renews the lease until the lock is lost or given back.
-func (h *Held) renew(ctx context.Context) {
+func (h *Lease) renew(ctx context.Context) {
 	defer close(h.ended)
 	var last error
-	for wait := h.fleet.Lease / 3; ; {
+	for wait := h.fleet.TTL / 3; ; {
 		if h.fleet.clock.pause(ctx, min(wait, max(h.left(), 0))) != nil {
 			return
 		}
@@ -135,15 +135,15 @@ func (h *Held) renew(ctx context.Context) {
 		if lost, last = h.again(ctx, last); lost {
 			return
 		}
-		if wait = h.fleet.Lease / 3; last != nil {
-			wait = h.fleet.Lease / 30
+		if wait = h.fleet.TTL / 3; last != nil {
+			wait = h.fleet.TTL / 30
 		}
 	}
 }
 
 // again renews it once, and tells whether it is lost. last is what went wrong the
 // last time.
-func (h *Held) again(ctx context.Context, last error) (lost bool, err error) {
+func (h *Lease) again(ctx context.Context, last error) (lost bool, err error) {
 	if h.left() <= 0 {
 		why := "its lease ended and could not be renewed in time"
 		if last != nil {
@@ -167,7 +167,7 @@ const doubts = 3
 
 // round renews the lease once, on all masters that have it. It has gone well when
 // error is nil; taken says that the lock is somebody else's.
-func (h *Held) round(ctx context.Context) (taken bool, err error) {
+func (h *Lease) round(ctx context.Context) (taken bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, max(h.left(), 0))
 	defer cancel()
 	for try := 1; ; try++ {
@@ -195,7 +195,7 @@ func (h *Held) round(ctx context.Context) (taken bool, err error) {
 			h.lose(&LostError{Why: why})
 			return true, nil
 		}
-		if err := h.fleet.clock.pause(ctx, h.fleet.Lease/100); err != nil {
+		if err := h.fleet.clock.pause(ctx, h.fleet.TTL/100); err != nil {
 			return false, err
 		}
 	}
@@ -208,7 +208,7 @@ func orElse(err error, text string) error {
 	return fmt.Errorf("%s", text)
 }
 
-func (h *Held) has(master string) bool {
+func (h *Lease) has(master string) bool {
 	return slices.ContainsFunc(h.masters, func(m Conn) bool { return m.Name() == master })
 }
 
@@ -221,16 +221,16 @@ func refusal(r reply) string {
 	return fmt.Sprintf("%s says that %s took it, with %q (epoch %d)", r.conn.Name(), top.Owner, top.Reason, top.Epoch)
 }
 
-// Settle ends the renewal: what is left to be done is done within the lease.
-func (h *Held) Settle() {
+// StopRenewal ends the renewal: what is left to be done is done within the lease.
+func (h *Lease) StopRenewal() {
 	h.stop()
 	<-h.ended
 }
 
 // Release gives the lock back. What cannot be told ends with its lease.
-func (h *Held) Release(ctx context.Context) {
+func (h *Lease) Release(ctx context.Context) {
 	h.once.Do(func() {
-		h.Settle()
+		h.StopRenewal()
 		h.lose(&LostError{Why: "it was given back"}) // before the next one has it
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callLimit)
 		defer cancel()

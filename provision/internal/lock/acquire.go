@@ -12,7 +12,7 @@ import (
 // Request is how the lock is to be taken.
 type Request struct {
 	Claim
-	Seen Seen
+	Observed Observation
 	// Wait is how long somebody else may hold it before that is an error.
 	Wait time.Duration
 	// Break are runs that it is taken from, as State.Runs has them, and from no other.
@@ -29,18 +29,18 @@ const (
 	pace = time.Second
 )
 
-// Take takes the lock, or says who holds it.
-func (f Fleet) Take(ctx context.Context, r Request) (*Held, error) {
-	h, err := f.filled().take(ctx, r)
+// Acquire takes the lock, or says who holds it.
+func (f Fleet) Acquire(ctx context.Context, r Request) (*Lease, error) {
+	h, err := f.filled().acquire(ctx, r)
 	if err == nil {
 		h.keep(ctx)
 	}
 	return h, err
 }
 
-// take takes it, and does not renew it yet.
-func (f Fleet) take(ctx context.Context, r Request) (*Held, error) {
-	start, epoch, over, told := f.clock.now(), r.Seen.Epoch+1, r.Break, false
+// acquire takes it, and does not renew it yet.
+func (f Fleet) acquire(ctx context.Context, r Request) (*Lease, error) {
+	start, epoch, over, told := f.clock.now(), r.Observed.Epoch+1, r.Break, false
 	for {
 		began := f.clock.now()
 		replies := f.claim(ctx, call{verb: "take", epoch: epoch, over: over, claim: r.Claim})
@@ -56,7 +56,7 @@ func (f Fleet) take(ctx context.Context, r Request) (*Held, error) {
 		// A claim that was in the way may be gone when its master tells of it.
 		vague := refusals(replies)
 		if rival == nil && top < epoch && (len(vague) == 0 || waited >= max(r.Wait, settling)) {
-			return nil, &TooFewError{Have: len(won), Of: max(len(f.Declared), len(f.Actual)), Errs: slices.Concat(errs, vague, f.Why)}
+			return nil, &NoQuorumError{Have: len(won), Of: max(len(f.Declared), len(f.Actual)), Errs: slices.Concat(errs, vague, f.Unreachable)}
 		}
 		if len(r.Break) > 0 && (rival != nil || top >= epoch) {
 			return nil, errors.New("the fleet's lock was taken by another drover just now, and is not broken\n  fix: look with `drover lock show` who has it, and decide again")

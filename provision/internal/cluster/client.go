@@ -26,8 +26,8 @@ type Master struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Access is a client of a cluster. It is safe for concurrent use.
-type Access struct {
+// Client is a client of a cluster. It is safe for concurrent use.
+type Client struct {
 	Masters []Master // the connected masters
 	Port    uint16   // of the API servers
 	Bundle  *trust.Bundle
@@ -47,7 +47,7 @@ type Access struct {
 
 // Open marks that the cluster exists or is being created. Before that, all requests return
 // ErrNoCluster.
-func (a *Access) Open() {
+func (a *Client) Open() {
 	a = a.root()
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -55,7 +55,7 @@ func (a *Access) Open() {
 }
 
 // Exists reports whether Open was called.
-func (a *Access) Exists() bool {
+func (a *Client) Exists() bool {
 	a = a.root()
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -63,7 +63,7 @@ func (a *Access) Exists() bool {
 }
 
 // Load reads the pods of the cluster and the nodes that they can run on.
-func (a *Access) Load(ctx context.Context) (kube.Load, error) {
+func (a *Client) Load(ctx context.Context) (kube.Load, error) {
 	api, err := a.API(ctx)
 	if err != nil {
 		return kube.Load{}, err
@@ -75,7 +75,7 @@ func (a *Access) Load(ctx context.Context) (kube.Load, error) {
 const readyLimit = 5 * time.Second
 
 // API returns a client of a ready API server. The one that answered last is tried first.
-func (a *Access) API(ctx context.Context) (*kube.Client, error) {
+func (a *Client) API(ctx context.Context) (*kube.Client, error) {
 	if !a.Exists() {
 		return nil, ErrNoCluster
 	}
@@ -83,7 +83,7 @@ func (a *Access) API(ctx context.Context) (*kube.Client, error) {
 }
 
 // ready returns a client of the first API server that is ready.
-func (a *Access) ready(ctx context.Context) (*kube.Client, error) {
+func (a *Client) ready(ctx context.Context) (*kube.Client, error) {
 	var errs []error
 	for _, m := range a.preferred() {
 		c, err := a.APIOf(ctx, m.Name)
@@ -103,7 +103,7 @@ func (a *Access) ready(ctx context.Context) (*kube.Client, error) {
 }
 
 // Ready returns nil if the API server of one master is ready.
-func (a *Access) Ready(ctx context.Context, master string) error {
+func (a *Client) Ready(ctx context.Context, master string) error {
 	c, err := a.APIOf(ctx, master)
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func (a *Access) Ready(ctx context.Context, master string) error {
 
 // CanStopAPIServer returns nil if the API server of a master may stop: another one is ready, or there are
 // no others. If this one is not ready either, the error wraps ErrOutOfService.
-func (a *Access) CanStopAPIServer(ctx context.Context, master string, others []string) error {
+func (a *Client) CanStopAPIServer(ctx context.Context, master string, others []string) error {
 	if len(others) == 0 {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (a *Access) CanStopAPIServer(ctx context.Context, master string, others []s
 }
 
 // APIOf returns a client of the API server of one master, ready or not.
-func (a *Access) APIOf(_ context.Context, master string) (*kube.Client, error) {
+func (a *Client) APIOf(_ context.Context, master string) (*kube.Client, error) {
 	a = a.root()
 	if !a.Exists() {
 		return nil, ErrNoCluster
@@ -183,7 +183,7 @@ type client struct {
 }
 
 // Close closes all clients.
-func (a *Access) Close() {
+func (a *Client) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, c := range a.clients {
@@ -195,7 +195,7 @@ func (a *Access) Close() {
 	a.clients, a.replaced = nil, nil
 }
 
-func (a *Access) master(name string) (Master, error) {
+func (a *Client) master(name string) (Master, error) {
 	for _, m := range a.Masters {
 		if m.Name == name {
 			return m, nil
@@ -204,7 +204,7 @@ func (a *Access) master(name string) (Master, error) {
 	return Master{}, fmt.Errorf("master %s is not connected", name)
 }
 
-func (a *Access) preferred() []Master {
+func (a *Client) preferred() []Master {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var first, rest []Master
@@ -218,7 +218,7 @@ func (a *Access) preferred() []Master {
 	return append(first, rest...)
 }
 
-func (a *Access) prefer(name string) {
+func (a *Client) prefer(name string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.last = name

@@ -17,8 +17,8 @@ type Fence struct {
 	Dir   string // where hosts keep the highest epoch
 	// Check is nil while the lock is held.
 	Check func() error
-	// Outrun is told of a host that a later holder has changed.
-	Outrun func(error)
+	// Superseded is told of a host that a later holder has changed.
+	Superseded func(error)
 }
 
 // Writer changes a host over its connection. What only looks is not under the fence.
@@ -66,15 +66,15 @@ exec "$@"`
 // outrunWord begins what the guard says when it refuses.
 const outrunWord = "drover-outrun: "
 
-// OutrunError is a host that refused a change, because a later holder of the
+// FencedError is a host that refused a change, because a later holder of the
 // fleet's lock has changed it.
-type OutrunError struct {
-	Host        string
-	Epoch, Seen uint64
+type FencedError struct {
+	Host             string
+	Epoch, HostEpoch uint64
 }
 
-func (e *OutrunError) Error() string {
-	return fmt.Sprintf("%s: refused: a later run (epoch %d) holds the fleet's lock or has held it, and this one's epoch is %d", e.Host, e.Seen, e.Epoch)
+func (e *FencedError) Error() string {
+	return fmt.Sprintf("%s: refused: a later run (epoch %d) holds the fleet's lock or has held it, and this one's epoch is %d", e.Host, e.HostEpoch, e.Epoch)
 }
 
 // change runs a command that changes the host, under the fence.
@@ -92,9 +92,9 @@ func (w *Writer) change(ctx context.Context, t task) (host.Result, error) {
 	t.Argv = append(f.argv(), t.Argv...)
 	res, err := w.run(ctx, t)
 	if seen, outrun := strings.CutPrefix(string(res.Stderr), outrunWord); outrun && res.Exit == 75 {
-		e := &OutrunError{Host: w.hop.Name, Epoch: f.Epoch}
-		e.Seen, _ = strconv.ParseUint(strings.TrimSpace(seen), 10, 64) // 0 is unknown
-		f.Outrun(e)
+		e := &FencedError{Host: w.hop.Name, Epoch: f.Epoch}
+		e.HostEpoch, _ = strconv.ParseUint(strings.TrimSpace(seen), 10, 64) // 0 is unknown
+		f.Superseded(e)
 		return res, e
 	}
 	return res, err
@@ -105,16 +105,16 @@ func (f *Fence) argv() []string {
 	return []string{"env", "DROVER_EPOCH=" + f.Dir + "/" + epoch + ".", "sh", "-c", guard, "drover-guard", f.Dir, epoch}
 }
 
-// Outrun has the host refuse whoever held the fleet's lock before, and end what they
+// FenceEarlierRuns has the host refuse whoever held the fleet's lock before, and end what they
 // have under way there.
-func (w *Writer) Outrun(ctx context.Context) error {
+func (w *Writer) FenceEarlierRuns(ctx context.Context) error {
 	_, err := w.change(ctx, task{Cmd: host.Cmd{Argv: []string{"true"}}, text: "outrun earlier runs"})
 	return err
 }
 
-// Aside runs a command beside all others: it takes none of their places, and is
+// RunUnfenced runs a command beside all others: it takes none of their places, and is
 // under no lock, because it is what the lock is held with.
-func (c *Conn) Aside(ctx context.Context, cmd host.Cmd) (host.Result, error) {
+func (c *Conn) RunUnfenced(ctx context.Context, cmd host.Cmd) (host.Result, error) {
 	t := task{Cmd: cmd, text: "the fleet's lock", aside: true}
 	return c.exec(ctx, t)
 }

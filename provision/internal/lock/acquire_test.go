@@ -16,12 +16,12 @@ type shy struct {
 	times int
 }
 
-func (s *shy) Aside(ctx context.Context, c host.Cmd) (host.Result, error) {
+func (s *shy) RunUnfenced(ctx context.Context, c host.Cmd) (host.Result, error) {
 	if c.Argv[4] == "take" && s.times > 0 {
 		s.times--
 		return host.Result{Stdout: []byte("@@drover-lock@@ begin\n@@drover-lock@@ end busy\n")}, nil
 	}
-	return s.modelMaster.Aside(ctx, c)
+	return s.modelMaster.RunUnfenced(ctx, c)
 }
 
 // A claim that is gone when its master tells of it is nobody's fault: it is tried
@@ -30,13 +30,13 @@ func TestAClaimThatIsGoneIsNotInTheWay(t *testing.T) {
 	w := newWorld(1, 1)
 	f := w.fleet()
 	f.Masters = []Conn{&shy{w.masters[0], 2}}
-	if h, err := f.take(t.Context(), Request{Claim: claimOf("a")}); err != nil || h.Epoch != 1 {
+	if h, err := f.acquire(t.Context(), Request{Claim: claimOf("a")}); err != nil || h.Epoch != 1 {
 		t.Errorf("%+v, %v", h, err)
 	}
 	began := w.now
 	f.Masters = []Conn{&shy{w.masters[0], 1000}}
-	_, err := f.take(t.Context(), Request{Claim: claimOf("b"), Seen: Seen{Epoch: 1}})
-	var few *TooFewError
+	_, err := f.acquire(t.Context(), Request{Claim: claimOf("b"), Observed: Observation{Epoch: 1}})
+	var few *NoQuorumError
 	if !errors.As(err, &few) || !strings.Contains(err.Error(), `0 of 1 could be had: m1 says "busy", and shows no claim that is in the way`) {
 		t.Errorf("%v", err)
 	}
@@ -51,8 +51,8 @@ func TestTooFewMasters(t *testing.T) {
 	w.masters[1].down = true
 	f := w.fleet()
 	w.masters[2].down = true // it was reached a moment ago
-	_, err := f.take(t.Context(), Request{Claim: claimOf("a")})
-	var few *TooFewError
+	_, err := f.acquire(t.Context(), Request{Claim: claimOf("a")})
+	var few *NoQuorumError
 	if !errors.As(err, &few) || few.Have != 1 || few.Of != 3 {
 		t.Fatalf("%v", err)
 	}
@@ -77,19 +77,19 @@ func TestOnlyWhoWasSeenIsBroken(t *testing.T) {
 		t.Fatalf("%+v, %v", a, err)
 	}
 	seen := f.Show(t.Context())
-	later, err := f.take(t.Context(), Request{Claim: claimOf("b"), Seen: Seen{Epoch: 1}})
+	later, err := f.acquire(t.Context(), Request{Claim: claimOf("b"), Observed: Observation{Epoch: 1}})
 	if err != nil || later.Epoch != 2 {
 		t.Fatalf("%+v, %v", later, err)
 	}
-	seize := Request{Claim: claimOf("c"), Seen: Seen{Epoch: 2}, Break: seen.Runs}
-	if _, err := f.take(t.Context(), seize); err == nil || !strings.Contains(err.Error(), "taken by another drover just now") {
+	seize := Request{Claim: claimOf("c"), Observed: Observation{Epoch: 2}, Break: seen.Runs}
+	if _, err := f.acquire(t.Context(), seize); err == nil || !strings.Contains(err.Error(), "taken by another drover just now") {
 		t.Errorf("%v", err)
 	}
 	if lost, err := later.again(t.Context(), nil); lost || err != nil {
 		t.Errorf("lost: %t, %v", lost, err)
 	}
-	seize.Break, seize.Seen.Epoch = f.Show(t.Context()).Runs, 3
-	if _, err := f.take(t.Context(), seize); err != nil {
+	seize.Break, seize.Observed.Epoch = f.Show(t.Context()).Runs, 3
+	if _, err := f.acquire(t.Context(), seize); err != nil {
 		t.Errorf("after another look: %v", err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 func TestTheLockIsLostAlsoByWhoWasStopped(t *testing.T) {
 	w := newWorld(1, 1)
 	ctx, stop := context.WithCancelCause(t.Context())
-	h, err := w.fleet().take(ctx, Request{Claim: claimOf("a")})
+	h, err := w.fleet().acquire(ctx, Request{Claim: claimOf("a")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +21,7 @@ func TestTheLockIsLostAlsoByWhoWasStopped(t *testing.T) {
 	if err := h.Check(); err != nil {
 		t.Errorf("it may not clean up: %v", err)
 	}
-	h.Lost("a host knows a later holder")
+	h.MarkLost("a host knows a later holder")
 	var lost *LostError
 	if err := h.Check(); !errors.As(err, &lost) {
 		t.Errorf("it may still change something: %v", err)
@@ -37,11 +37,11 @@ func TestTheLockIsLostAlsoByWhoWasStopped(t *testing.T) {
 // So does a lease that ends, and one that was given back.
 func TestALeaseThatEndedIsLost(t *testing.T) {
 	w := newWorld(1, 1)
-	for what, end := range map[string]func(*Held){
-		"ended": func(*Held) { w.now = w.now.Add(modelLease) },
-		"back":  (*Held).giveBack,
+	for what, end := range map[string]func(*Lease){
+		"ended": func(*Lease) { w.now = w.now.Add(modelLease) },
+		"back":  (*Lease).giveBack,
 	} {
-		h, err := w.fleet().take(t.Context(), Request{Claim: claimOf(what), Seen: Seen{Epoch: w.top}})
+		h, err := w.fleet().acquire(t.Context(), Request{Claim: claimOf(what), Observed: Observation{Epoch: w.top}})
 		if err != nil {
 			t.Fatal(what, err)
 		}

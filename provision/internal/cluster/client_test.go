@@ -20,7 +20,7 @@ func TestClientOfALongRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &Access{Masters: []Master{{Name: "m1", Address: netip.MustParseAddr("10.0.0.1")}}, Port: 6443, Bundle: bundle, Now: func() time.Time { return now }}
+	a := &Client{Masters: []Master{{Name: "m1", Address: netip.MustParseAddr("10.0.0.1")}}, Port: 6443, Bundle: bundle, Now: func() time.Time { return now }}
 	defer a.Close()
 	a.Open()
 	at := func(after time.Duration) any {
@@ -53,7 +53,7 @@ func TestWhatCannotBeAskedMayBeNeeded(t *testing.T) {
 		dial := func(context.Context, string, string) (net.Conn, error) {
 			return nil, &host.UnreachableError{Host: "m1", Op: "opening a tunnel", Err: errors.New(name), Lost: test.lost}
 		}
-		a := &Access{Port: 6443, Bundle: bundle, Now: time.Now}
+		a := &Client{Port: 6443, Bundle: bundle, Now: time.Now}
 		for i, m := range []string{"m1", "m2"} {
 			a.Masters = append(a.Masters, Master{Name: m, Address: netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), Dial: dial})
 		}
