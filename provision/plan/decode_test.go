@@ -50,6 +50,9 @@ func anyPlan(t *rapid.T) Plan {
 		if rapid.Bool().Draw(t, "somewhere") {
 			c.At = &diag.Range{File: word.Draw(t, "file"), Start: diag.Pos{Line: 1, Column: n}, End: diag.Pos{Line: rapid.Int().Draw(t, "line")}}
 		}
+		if rapid.Bool().Draw(t, "details") {
+			c.Details = &Details{Diff: rapid.SliceOfN(word, 1, 3).Draw(t, "diff"), Interrupts: word.Draw(t, "interrupts")}
+		}
 		p.Changes = append(p.Changes, c)
 	}
 	return p
@@ -92,31 +95,31 @@ func TestDecodeRefuses(t *testing.T) {
 		"a version in words":       {`: 1,`, `: "1",`, "it has no schema_version that is a number: is it a plan?"},
 		"no object":                {small, `[1]`, "it has no schema_version that is a number: is it a plan?"},
 		"null":                     {small, `null`, "it has no schema_version that is a number: is it a plan?"},
-		"an unknown field":         {`"cluster"`, `"also": 1, "cluster"`, "also: there is no such field"},
-		"a field in other letters": {`"cluster"`, `"Cluster"`, "Cluster: there is no such field"},
-		"a field twice":            {`"cluster"`, `"cluster": "d", "cluster"`, "cluster: is there twice"},
-		"an unknown field within":  {`"want": {"active"`, `"wants": {"active"`, "changes[1].wants: h/unit:u: there is no such field"},
-		"no cluster":               {`"cluster": "c", `, ``, "cluster is missing"},
-		"no standing":              {`"standing": "new", `, ``, "standing is missing"},
-		"no changes":               {small, `{"schema_version": 1, "cluster": "c", "standing": "new"}`, "changes is missing"},
-		"changes that are null":    {small, `{"schema_version": 1, "cluster": "c", "standing": "new", "changes": null}`, "changes: want a list"},
-		"a change that is a text":  {`"changes": [`, `"changes": ["x",`, "changes[0]: want an object"},
-		"no want":                  {`"want": {"mode": "0644"}, `, ``, "changes[0]: h/file:/x: want is missing"},
-		"no before":                {`, "before": null`, ``, "changes[0]: h/file:/x: before is missing"},
-		"no action":                {`"action": "update", `, ``, "changes[1]: h/unit:u: action is missing"},
-		"no id":                    {`"id": "h/unit:u", `, ``, "changes[1]: id is missing"},
-		"an unknown action":        {`"update"`, `"explode"`, `changes[1].action: h/unit:u: "explode" is no action: want one of ["no-op" "create" "update" "restart" "delete" "look"]`},
-		"an ID twice":              {`"h/unit:u"`, `"h/file:/x"`, "changes[1].id: h/file:/x is there twice, first in changes[0]"},
-		"an ID of no host":         {`"h/unit:u"`, `"/unit:u"`, `changes[1].id: "/unit:u" is no ID: want one like node/file:/etc/hosts`},
-		"an ID of no kind":         {`"h/unit:u"`, `"h/unit"`, `changes[1].id: "h/unit" is no ID: want one like node/file:/etc/hosts`},
-		"an ID for a terminal":     {`"h/unit:u"`, `"h/unit:\u001b[2J"`, `changes[1].id: "h/unit:\x1b[2J" is no ID: want one like node/file:/etc/hosts`},
-		"a need that is no ID":     {`["h/file:/x"]`, `["x"]`, `changes[1].needs[0]: h/unit:u: "x" is no ID: want one like node/file:/etc/hosts`},
-		"a state of numbers":       {`"0644"`, `644`, "changes[0].want.mode: h/file:/x: want a text"},
-		"a word that is null":      {`"0644"`, `null`, "changes[0].want.mode: h/file:/x: want a text"},
-		"a word twice":             {`{"mode"`, `{"mode": "1", "mode"`, "changes[0].want.mode: h/file:/x: is there twice"},
-		"a state that is a list":   {`{"mode": "0644"}`, `[]`, "changes[0].want: h/file:/x: want an object"},
-		"a condition in words":     {`"before": null`, `"before": null, "condition": "yes"`, "changes[0].condition: h/file:/x: want true or false"},
-		"half a place":             {`"before": null`, `"before": null, "at": {"File": "a.hcl", "Start": {"Line": 1}}`, "changes[0].at.Start: h/file:/x: Column is missing"},
+		"an unknown field":         {`"cluster"`, `"also": 1, "cluster"`, `unknown field "also"`},
+		"a field in other letters": {`"cluster"`, `"Cluster"`, `unknown field "Cluster"`},
+		"a field twice":            {`"cluster"`, `"cluster": "d", "cluster"`, `duplicate field "cluster"`},
+		"an unknown field within":  {`"want": {"active"`, `"wants": {"active"`, `unknown field "changes[1].wants"`},
+		"no cluster":               {`"cluster": "c", `, ``, `missing field "cluster"`},
+		"no standing":              {`"standing": "new", `, ``, `missing field "standing"`},
+		"no changes":               {small, `{"schema_version": 1, "cluster": "c", "standing": "new"}`, `missing field "changes"`},
+		"changes that are null":    {small, `{"schema_version": 1, "cluster": "c", "standing": "new", "changes": null}`, `field "changes" must not be null`},
+		"a change that is a text":  {`"changes": [`, `"changes": ["x",`, `json: cannot unmarshal string into Go struct field Plan.changes of type plan.Change`},
+		"no want":                  {`"want": {"mode": "0644"}, `, ``, `missing field "changes[0].want"`},
+		"no before":                {`, "before": null`, ``, `missing field "changes[0].before"`},
+		"no action":                {`"action": "update", `, ``, `missing field "changes[1].action"`},
+		"no id":                    {`"id": "h/unit:u", `, ``, `missing field "changes[1].id"`},
+		"an unknown action":        {`"update"`, `"explode"`, `changes[1]: h/unit:u: invalid action "explode": want one of ["no-op" "create" "update" "restart" "delete" "look"]`},
+		"an ID twice":              {`"h/unit:u"`, `"h/file:/x"`, `changes[1]: duplicate ID h/file:/x, first in changes[0]`},
+		"an ID of no host":         {`"h/unit:u"`, `"/unit:u"`, `changes[1]: invalid ID "/unit:u": want one like node/file:/etc/hosts`},
+		"an ID of no kind":         {`"h/unit:u"`, `"h/unit"`, `changes[1]: invalid ID "h/unit": want one like node/file:/etc/hosts`},
+		"an ID for a terminal":     {`"h/unit:u"`, `"h/unit:\u001b[2J"`, `changes[1]: invalid ID "h/unit:\x1b[2J": want one like node/file:/etc/hosts`},
+		"a need that is no ID":     {`["h/file:/x"]`, `["x"]`, `changes[1]: invalid ID "x": want one like node/file:/etc/hosts`},
+		"a state of numbers":       {`"0644"`, `644`, `json: cannot unmarshal number into Go struct field Change.changes.Item.want of type string`},
+		"a word that is null":      {`"0644"`, `null`, `field "changes[0].want.mode" must not be null`},
+		"a word twice":             {`{"mode"`, `{"mode": "1", "mode"`, `duplicate field "changes[0].want.mode"`},
+		"a state that is a list":   {`{"mode": "0644"}`, `[]`, `json: cannot unmarshal array into Go struct field Change.changes.Item.want of type plan.State`},
+		"a condition in words":     {`"before": null`, `"before": null, "condition": "yes"`, `json: cannot unmarshal string into Go struct field Change.changes.Item.condition of type bool`},
+		"half a place":             {`"before": null`, `"before": null, "at": {"File": "a.hcl", "Start": {"Line": 1}}`, `missing field "changes[0].at.Start.Column"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			text := strings.Replace(small, tc.from, tc.to, 1)

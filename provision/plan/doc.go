@@ -1,6 +1,6 @@
-// Package plan is what drover decides to do, as pure data: what is wanted, what
-// was seen, and the difference. Screens, JSON, saved plans and the engine all
-// work from the same value, so what is shown is what runs.
+// Package plan holds what drover decides to do as plain data: the wanted state, the observed state, and
+// their difference. Text output, JSON, saved plans and the engine all use the same value, so what is shown
+// is what runs.
 //
-// It holds digests and words, never secrets, and imports nothing that could act.
+// A plan never contains secrets, and the package does no I/O.
 package plan

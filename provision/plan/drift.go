@@ -2,55 +2,52 @@ package plan
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 )
 
-// done are the actions in the words of what was to be done.
-var done = map[Action]string{Create: "created", Update: "updated", Restart: "restarted", Delete: "deleted", Look: "looked at"}
+// participles are the actions as they complete "was to be".
+var participles = map[Action]string{Create: "created", Update: "updated", Restart: "restarted", Delete: "deleted", Look: "checked"}
 
-// Drift tells in words how what is to be done now is not what a saved plan says.
-// Nothing means that it is the same. Things that are as wanted in both are not
-// compared, and reasons only follow from what is.
+// Drift describes how the current plan differs from a saved one. It returns nothing if both do the same.
+// Reasons, details, and resources that neither plan changes are not compared.
 func Drift(saved, now Plan) ([]string, error) {
 	now, err := asSaved(now)
 	if err != nil {
 		return nil, err
 	}
 	var out []string
-	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	add := func(format string, args ...any) { out = append(out, Printable(fmt.Sprintf(format, args...))) }
 	switch {
 	case saved.Standing != now.Standing:
-		say("the cluster: was %s, and is %s now", plain(saved.Standing), now.Standing)
+		add("the cluster: was %s, and is %s now", saved.Standing, now.Standing)
 	case saved.UID != now.UID:
-		say("the cluster: was %s, and is %s now: another of the same name", plain(saved.UID), plain(now.UID))
+		add("the cluster: was %s, and is %s now: another of the same name", saved.UID, now.UID)
 	}
 	was, is := byID(saved), byID(now)
 	for _, w := range saved.Pending() {
 		i, there := is[w.ID]
-		switch words := parted(w, i); {
+		switch words := changeDrift(w, i); {
 		case !there:
-			say("%s: was to be %s, and is not asked for now: the inventory has it no longer, or its host is away", w.ID, done[w.Action])
+			add("%s: was to be %s, and is not asked for now: it is no longer in the inventory, or its host is unreachable", w.ID, participles[w.Action])
 		case i.Action == NoOp:
-			say("%s: was to be %s, and is as wanted now", w.ID, done[w.Action])
+			add("%s: was to be %s, and is as wanted now", w.ID, participles[w.Action])
 		case len(words) > 0:
-			say("%s: %s", w.ID, strings.Join(words, "; "))
+			add("%s: %s", w.ID, strings.Join(words, "; "))
 		}
 	}
 	for _, i := range now.Pending() {
 		switch w, there := was[i.ID]; {
 		case !there:
-			say("%s: was not asked for, and is to be %s now: %s", i.ID, done[i.Action], i.Reason)
+			add("%s: was not asked for, and is to be %s now: %s", i.ID, participles[i.Action], i.Reason)
 		case w.Action == NoOp:
-			say("%s: was as wanted, and is to be %s now: %s", i.ID, done[i.Action], i.Reason)
+			add("%s: was as wanted, and is to be %s now: %s", i.ID, participles[i.Action], i.Reason)
 		}
 	}
 	return out, nil
 }
 
-// asSaved is a plan as it would be read again: bytes that are no text, which a
-// host may well have answered, do not survive in JSON.
+// asSaved returns a plan as it would be after saving and loading it. Hosts may return invalid UTF-8, which
+// JSON does not preserve.
 func asSaved(p Plan) (Plan, error) {
 	text, err := p.Encode()
 	if err != nil {
@@ -67,27 +64,27 @@ func byID(p Plan) map[ID]Change {
 	return m
 }
 
-// parted tells how two pending changes of one thing differ.
-func parted(was, is Change) []string {
+// changeDrift describes how two pending changes of one resource differ.
+func changeDrift(was, is Change) []string {
 	var words []string
 	if was.Action != is.Action {
-		words = append(words, fmt.Sprintf("was to be %s, and is to be %s now", done[was.Action], done[is.Action]))
+		words = append(words, fmt.Sprintf("was to be %s, and is to be %s now", participles[was.Action], participles[is.Action]))
 	}
 	if !was.Want.Equal(is.Want) {
-		words = append(words, "is wanted otherwise: "+moved(was.Want, is.Want))
+		words = append(words, "is wanted otherwise: "+stateDrift(was.Want, is.Want))
 	}
 	if was.Content != is.Content {
 		words = append(words, "is wanted with another content")
 	}
-	// How a condition looks while it is not met changes by itself.
+	// The state of an unmet condition changes by itself.
 	if !is.Condition && !was.Before.Equal(is.Before) {
-		words = append(words, "was changed meanwhile: "+moved(was.Before, is.Before))
+		words = append(words, "was changed meanwhile: "+stateDrift(was.Before, is.Before))
 	}
 	return words
 }
 
-// moved tells how one state became another.
-func moved(was, is State) string {
+// stateDrift describes how a state has changed.
+func stateDrift(was, is State) string {
 	switch {
 	case was == nil:
 		return "it was absent, and is there"
@@ -99,17 +96,8 @@ func moved(was, is State) string {
 		return "it was there, and cannot be seen"
 	}
 	var words []string
-	for _, k := range slices.Sorted(maps.Keys(merged(was, is))) {
-		w, had := was[k]
-		i, has := is[k]
-		switch {
-		case !had:
-			words = append(words, fmt.Sprintf("%s is %s, and was not there", plain(k), plain(short(i))))
-		case !has:
-			words = append(words, fmt.Sprintf("%s was %s, and is not there", plain(k), plain(short(w))))
-		case w != i:
-			words = append(words, fmt.Sprintf("%s was %s, and is %s", plain(k), plain(short(w)), plain(short(i))))
-		}
+	for _, key := range differingKeys(was, is) {
+		words = append(words, key+": "+transition(key, was, is))
 	}
 	return strings.Join(words, ", ")
 }

@@ -48,19 +48,19 @@ func TestDrift(t *testing.T) {
 		"gone meanwhile": {func(w *world) { w.have[file] = nil }, []string{
 			"h/file:/x: was to be updated, and is to be created now; was changed meanwhile: it was there, and is absent"}},
 		"another content seen": {func(w *world) { w.have[file] = State{"content": "sha256:c", "mode": ""} }, []string{
-			"h/file:/x: was changed meanwhile: content was sha256:b, and is sha256:c, mode was 0644, and is empty"}},
+			"h/file:/x: was changed meanwhile: content: sha256:b → sha256:c, mode: 0644 → \"\""}},
 		"another content wanted": {func(w *world) { w.items[0].Want = State{"content": "sha256:a", "owner": "ops"} }, []string{
-			"h/file:/x: is wanted otherwise: mode was 0644, and is not there, owner is ops, and was not there"}},
+			"h/file:/x: is wanted otherwise: mode: 0644 → (none), owner: (none) → ops"}},
 		"what the state does not tell": {func(w *world) { w.items[0].Content = "2" }, []string{"h/file:/x: is wanted with another content"}},
 		"no longer in the inventory": {func(w *world) { w.items = w.items[2:] }, []string{
-			"h/file:/x: was to be updated, and is not asked for now: the inventory has it no longer, or its host is away",
-			"h/unit:u: was to be restarted, and is not asked for now: the inventory has it no longer, or its host is away"}},
+			"h/file:/x: was to be updated, and is not asked for now: it is no longer in the inventory, or its host is unreachable",
+			"h/unit:u: was to be restarted, and is not asked for now: it is no longer in the inventory, or its host is unreachable"}},
 		"new in the inventory": {func(w *world) {
 			w.items = append(w.items, Item{ID: "h/file:/y", Want: State{}})
 			w.have["h/file:/y"] = nil
 		}, []string{"h/file:/y: was not asked for, and is to be created now: absent"}},
 		"a restart that is now an update": {func(w *world) { w.have[unit] = State{"active": "a\nb"} }, []string{
-			`h/unit:u: was to be restarted, and is to be updated now; was changed meanwhile: active was active, and is "a\nb"`}},
+			`h/unit:u: was to be restarted, and is to be updated now; was changed meanwhile: active: active → a\nb`}},
 		"another cluster": {func(w *world) { w.uid = "2" }, []string{"the cluster: was 1, and is 2 now: another of the same name"}},
 		"begun meanwhile": {func(w *world) { w.standing, w.uid = "beginning", "2" }, []string{"the cluster: was existing, and is beginning now"}},
 	} {
@@ -93,7 +93,7 @@ func TestDriftOfWhatWasAsWanted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff([]string{"h/file:/x: was as wanted, and is to be updated now: mode is 0600, not wanted"}, got); d != "" {
+	if d := cmp.Diff([]string{"h/file:/x: was as wanted, and is to be updated now: mode: 0600 → (none)"}, got); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
 }
@@ -111,6 +111,9 @@ func TestDriftProperties(t *testing.T) {
 		saved, err := asSaved(p)
 		if err != nil {
 			t.Fatal(err)
+		}
+		for i := range saved.Changes {
+			saved.Changes[i].Details = nil // as after a failed read
 		}
 		if d, err := Drift(saved, p); err != nil || len(d) > 0 {
 			t.Fatalf("%v %v", d, err)

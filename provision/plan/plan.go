@@ -3,24 +3,22 @@ package plan
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// ID names one thing drover manages, as in "kube-node-1/file:/etc/kubernetes/kubelet.yaml"
-// or "cluster/object:BGPPeer/f5-a". The part before the slash is the host, or
-// "cluster".
+// ID names a resource, as in "kube-node-1/file:/etc/kubernetes/kubelet.yaml" or
+// "cluster/object:BGPPeer/f5-a". The part before the slash is the host, or "cluster".
 type ID string
 
-// ClusterHost stands for the cluster in IDs of things that are not on a host.
+// ClusterHost replaces the host in the IDs of resources that are not on a host.
 const ClusterHost = "cluster"
 
 // NewID makes an ID.
 func NewID(host, kind, name string) ID { return ID(host + "/" + kind + ":" + name) }
 
-// Host is the host the thing is on, or ClusterHost.
+// Host returns the host of the resource, or ClusterHost.
 func (id ID) Host() string {
 	host, _, _ := strings.Cut(string(id), "/")
 	return host
@@ -32,16 +30,16 @@ func (id ID) What() string {
 	return what
 }
 
-// State is what a thing is like, in words and digests that can be compared and
-// shown; never a secret. nil means that it is absent.
+// State describes a resource by values that can be compared and shown. It never contains a secret. nil
+// means that the resource is absent.
 type State map[string]string
 
-// Unknown is the state of what cannot be looked at yet, because something it
-// lives in does not exist: an object before there is an API server.
+// Unknown is the state of a resource that cannot be observed yet, such as an API object before the cluster
+// exists.
 func Unknown() State { return State{"": "known after"} }
 
-// Unseen is the state of what cannot be looked at now, although what it lives in exists: an
-// object while no API server answers. It may well be as wanted.
+// Unseen is the state of a resource that may exist but cannot be observed now, such as an API object while
+// no API server answers.
 func Unseen() State { return State{"": "cannot be seen"} }
 
 // IsUnknown reports whether s is Unknown or Unseen.
@@ -52,31 +50,29 @@ func (s State) isUnseen() bool { return maps.Equal(s, Unseen()) }
 // Equal reports whether two states are the same; absent equals only absent.
 func (s State) Equal(o State) bool { return (s == nil) == (o == nil) && maps.Equal(s, o) }
 
-// Item is one thing that is wanted.
+// Item is the wanted state of a resource, with its dependencies.
 type Item struct {
 	ID ID `json:"id"`
 	// Needs must be as wanted before this is touched.
 	Needs []ID `json:"needs,omitempty"`
-	// Triggers are things this one reads when it starts: a change of one of
-	// them restarts it. They are needs as well.
+	// Triggers are resources that this one reads when it starts: a change of one restarts it. They also count
+	// as Needs.
 	Triggers []ID `json:"triggers,omitempty"`
-	// Reflects are things this one tells of: a change of one of them changes this one,
-	// although it may want the same as before. A condition is waited for again. They are needs as well.
+	// Reflects are resources that this one describes: a change of one updates it, even if Want stays the same.
+	// A condition is waited for again. They also count as Needs.
 	Reflects []ID `json:"tells,omitempty"`
-	// Serial names what must not be disturbed in two places at once: updates
-	// and restarts of items with the same word happen one after the other, each
-	// seen to be well before the next, unless what is there serves nobody.
+	// Serial names a group of items that are updated or restarted one at a time, each healthy before the next
+	// begins. Items that are out of service do not wait for their turn.
 	Serial string `json:"serial,omitempty"`
 	// Want is the state wanted; nil means absent.
 	Want State `json:"want"`
-	// Content names what is made where Want does not tell, as of an object whose
-	// state is no more than "as wanted": by it two plans are told apart. It is
-	// never made of a secret.
+	// Content identifies the wanted content where Want does not, as for an API object whose state is just "as
+	// wanted". Drift compares it. It is never derived from a secret.
 	Content string `json:"content,omitempty"`
-	// Condition says that this is waited for and never changed. How it looks on
-	// the way there differs from one look to the next.
+	// Condition means that the item is waited for, not changed. Until it is met, its state may differ between
+	// observations.
 	Condition bool `json:"condition,omitempty"`
-	// At is where the inventory says so.
+	// At is the place in the inventory that asks for the item.
 	At *diag.Range `json:"at,omitempty"`
 }
 
@@ -90,7 +86,7 @@ const (
 	Update  Action = "update"
 	Restart Action = "restart" // as wanted, but must read its inputs again
 	Delete  Action = "delete"
-	Look    Action = "look" // it cannot be seen now: it is made as wanted, whatever it is, once that is possible
+	Look    Action = "look" // cannot be observed now; the wanted state is applied once that is possible
 )
 
 // Change is an item with what is to be done to it.
@@ -99,6 +95,8 @@ type Change struct {
 	Action Action `json:"action"`
 	Reason string `json:"reason,omitempty"`
 	Before State  `json:"before"`
+	// Details is nil if there are none, and always for NoOp.
+	Details *Details `json:"details,omitempty"`
 }
 
 // SchemaVersion is that of a plan's JSON form.
@@ -108,26 +106,25 @@ const SchemaVersion = 1
 type Plan struct {
 	SchemaVersion int    `json:"schema_version"`
 	Cluster       string `json:"cluster"`
-	// Standing is how far the cluster was, and UID which one it was, once there
-	// is one: two of the same name are not the same cluster.
+	// Standing is the phase of the cluster: new, beginning or existing. UID distinguishes clusters with the
+	// same name; a new cluster has none.
 	Standing string   `json:"standing"`
 	UID      string   `json:"uid,omitempty"`
 	Changes  []Change `json:"changes"`
-	// ByHand are the BIG-IPs that somebody else configures.
+	// ByHand are the BIG-IPs that are configured manually.
 	ByHand []ByHand `json:"by_hand,omitempty"`
 }
 
-// ByHand is a BIG-IP that is managed by hand, as far as the hosts can tell: what
-// it has itself is never verified.
+// ByHand is a manually configured BIG-IP as the hosts see it. Its own configuration is never read.
 type ByHand struct {
 	BigIP string `json:"bigip"`
-	// Up are the hosts that see their session with it, Missing those that do not.
-	// Hosts that could not be asked are neither.
+	// Up are the hosts with an established BGP session, Missing those without. Unreachable hosts are in
+	// neither list.
 	Up      []string `json:"up"`
 	Missing []string `json:"missing"`
-	// Enter is what to paste there for those that are missing.
+	// Enter are the commands to paste on the BIG-IP for the missing sessions.
 	Enter []string `json:"enter"`
-	// WaitSeconds is how long a run waits for that.
+	// WaitSeconds is how long a run waits for the sessions.
 	WaitSeconds int64 `json:"wait_seconds"`
 }
 
@@ -187,7 +184,7 @@ func compare(item Item, before State, changed map[ID]bool) Change {
 		} else if t, ok := first(item.Reflects, changed); ok && item.Condition {
 			c.Action, c.Reason = Update, "after "+t.What()
 		} else if ok {
-			c.Action, c.Reason = Update, "tells of "+t.What()
+			c.Action, c.Reason = Update, "reflects "+t.What()
 		}
 	}
 	return c
@@ -201,62 +198,6 @@ func first(of []ID, changed map[ID]bool) (ID, bool) {
 		}
 	}
 	return "", false
-}
-
-// differences names what differs, in words.
-func differences(want, have State) string {
-	keys := slices.Sorted(maps.Keys(merged(want, have)))
-	var words []string
-	for _, k := range keys {
-		w, wok := want[k]
-		h, hok := have[k]
-		switch {
-		case wok && !hok:
-			words = append(words, fmt.Sprintf("%s is missing", k))
-		case !wok:
-			words = append(words, fmt.Sprintf("%s is %s, not wanted", k, short(h)))
-		case w != h:
-			words = append(words, differs(k, h, w))
-		}
-	}
-	return strings.Join(words, "; ")
-}
-
-// differs says how a value is not as wanted. Two digests tell a reader nothing, and where what
-// is wanted is just that all is well, only what is not matters.
-func differs(key, have, want string) string {
-	switch {
-	case isDigest(have) && isDigest(want) && strings.HasSuffix(key, "s"):
-		return key + " differ"
-	case isDigest(have) && isDigest(want):
-		return key + " differs"
-	case want == "yes" && have != "no":
-		return have
-	case key == "active": // of a unit
-		return fmt.Sprintf("it is %s, not %s", have, want)
-	case want == "as wanted", want == "intact":
-		return key + ": " + have
-	}
-	return fmt.Sprintf("%s is %s, not %s", key, short(have), short(want))
-}
-
-func isDigest(s string) bool { return strings.HasPrefix(s, "sha256:") }
-
-func merged(a, b State) State {
-	m := maps.Clone(a)
-	maps.Copy(m, b)
-	return m
-}
-
-// short cuts a digest to what people compare.
-func short(s string) string {
-	if digest, ok := strings.CutPrefix(s, "sha256:"); ok && len(digest) > 12 {
-		return "sha256:" + digest[:12]
-	}
-	if s == "" {
-		return "empty"
-	}
-	return s
 }
 
 // order sorts items so that each follows what it needs, and otherwise keeps the

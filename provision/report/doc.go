@@ -1,4 +1,3 @@
-// Package report is what drover tells while it works and when it is done: events
-// and the final report, as data. Renderers turn them into a live view, plain
-// lines or JSON.
+// Package report holds the events and the final report of a run as plain data. Package view renders them
+// as a live display, plain lines or JSON.
 package report

@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// SchemaVersion is that of the lines below. Within a version fields may be added,
-// and kinds; none changes its meaning.
+// SchemaVersion is the version of the JSON log format. Within a version, fields and kinds may be added but
+// never change their meaning.
 const SchemaVersion = 1
 
-// Line is what every line of events has, and what begins it.
+// Line has the fields that every line of the JSON log begins with.
 type Line struct {
 	SchemaVersion int       `json:"schema_version"`
 	Time          time.Time `json:"time"`
 	Kind          Kind      `json:"kind"`
 }
 
-// NewLine begins a line. Its time is in UTC, to the microsecond.
+// NewLine returns the common fields of a line. The time is in UTC, truncated to microseconds.
 func NewLine(at time.Time, k Kind) Line {
 	return Line{SchemaVersion, at.UTC().Truncate(time.Microsecond), k}
 }
@@ -25,8 +25,7 @@ func NewLine(at time.Time, k Kind) Line {
 // CommandRan is the kind of a Command's line.
 const CommandRan Kind = "command"
 
-// JSON is the event as a line of JSON. Clean is applied to what people wrote or
-// programs said.
+// JSON returns the event as a line of JSON. clean removes secrets from its text and error.
 func (e Event) JSON(clean func(string) string) []byte {
 	line := struct {
 		Line
@@ -48,7 +47,7 @@ func (e Event) JSON(clean func(string) string) []byte {
 	return JSONLine(line)
 }
 
-// JSON is the command as a line of JSON.
+// JSON returns the command as a line of JSON.
 func (c Command) JSON(clean func(string) string) []byte {
 	line := struct {
 		Line
@@ -71,13 +70,12 @@ func (c Command) JSON(clean func(string) string) []byte {
 	return JSONLine(line)
 }
 
-// JSONLine is any value as one line.
+// JSONLine encodes a value as one line of JSON.
 func JSONLine(v any) []byte {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	// What is in the lines above can always be encoded; who has other values sees
-	// the error in place of the line.
+	// The types of this package always encode. For others, an error line replaces the value.
 	if err := e.Encode(v); err != nil {
 		return []byte("{\"error\":\"a line that cannot be encoded\"}\n")
 	}

@@ -6,21 +6,21 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Kind is what an event tells.
+// Kind is the type of an event.
 type Kind string
 
-// The events of a change's life.
+// The events of a change.
 const (
 	Started Kind = "started"
-	Waiting Kind = "waiting" // Text says for what, and how it last looked
+	Waiting Kind = "waiting" // Text says for what, and its last state
 	Done    Kind = "done"
 	Failed  Kind = "failed"  // Err says why
 	Skipped Kind = "skipped" // something it needs failed, or the run was stopped
-	Left    Kind = "left"    // now is no time to disturb it, and it was not: Err says why
-	Cut     Kind = "cut"     // it was under way when the run was stopped, and what became of it is not known
+	Left    Kind = "left"    // deferred: changing it now would interrupt service; Err says why
+	Cut     Kind = "cut"     // in progress when the run was stopped; its result is unknown
 )
 
-// The events of a host as a whole: Text says what is done to it, which is "look".
+// The events of a whole host. Text names the activity; "look" is the probe.
 const (
 	HostStarted Kind = "host-started"
 	HostDone    Kind = "host-done"
@@ -29,26 +29,26 @@ const (
 
 // The events that belong to the run.
 const (
-	Stopping Kind = "stopping" // nothing more is started; Text says what is under way
+	Stopping Kind = "stopping" // no more changes start; Text lists those in progress
 	Note     Kind = "note"
 	Warning  Kind = "warning"
 	Error    Kind = "error"    // why the command failed
 	Question Kind = "question" // what the operator is asked
 )
 
-// Event is one thing that happened.
+// Event is something that happened during a run.
 type Event struct {
 	Time   time.Time
 	Kind   Kind
-	Host   string  // of an event that has no ID
-	ID     plan.ID // of a change's event
+	Host   string  // set if there is no ID
+	ID     plan.ID // set for the events of a change
 	Action plan.Action
 	Text   string
 	Err    error
-	Took   time.Duration // for what has ended, in whatever way
+	Took   time.Duration // set if the event ends a change or an activity
 }
 
-// On is the host that an event is about, "" when it is about none.
+// On returns the host that an event is about, or "".
 func (e Event) On() string {
 	if e.ID != "" {
 		return e.ID.Host()
@@ -59,8 +59,7 @@ func (e Event) On() string {
 // Sink receives events, from many goroutines at once.
 type Sink interface{ Event(Event) }
 
-// Command is one command that a host was asked to run, when it has ended. It
-// holds no secrets: of what went over stdin, only how much.
+// Command records a finished command on a host. It contains no secrets: of stdin, only the size is kept.
 type Command struct {
 	Host           string
 	Text           string // as errors show it
@@ -83,10 +82,9 @@ type Outcome struct {
 // the plan's order.
 type Report struct {
 	Outcomes []Outcome
-	// ByHand are the BIG-IPs that somebody else configures, as it was at the end.
+	// ByHand are the manually configured BIG-IPs at the end of the run.
 	ByHand []plan.ByHand
-	// Away are the hosts of the inventory that were not reached: nothing was done on
-	// them, and what they lack is not known.
+	// Away are the unreachable hosts of the inventory. They were not changed, and their state is unknown.
 	Away []string
 	Took time.Duration
 	// Stopped is why the run was stopped before all was done, nil when it was not.
@@ -104,7 +102,7 @@ func (r Report) Failed() []Outcome {
 	return out
 }
 
-// Visit does something to a host as a whole, and tells a sink of it, if there is one.
+// Visit runs an activity on a host and sends its start and end to the sink, which may be nil.
 func Visit(sink Sink, now func() time.Time, host, what string, do func() error) error {
 	if sink == nil {
 		return do()

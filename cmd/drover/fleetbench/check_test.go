@@ -122,7 +122,7 @@ func TestACheckWritesNothing(t *testing.T) {
 	f.Forget()
 	same("differs", func() {
 		out, code := check()
-		if want := "kube-node-1: ~ sysctl:kubernetes: net.ipv4.ip_forward is 0, not 1\n"; code != 2 || !strings.HasPrefix(out, want) || strings.Count(out, "\n") != 3 { // and what the host tells of it
+		if want := "kube-node-1: ~ sysctl:kubernetes: net.ipv4.ip_forward: 0 -> 1\n"; code != 2 || !strings.HasPrefix(out, want) || strings.Count(out, "\n") != 3 { // and what the host tells of it
 			t.Errorf("exit %d, says:\n%s", code, out)
 		}
 	})
@@ -268,7 +268,7 @@ func TestADeadWebhookHidesOneObject(t *testing.T) {
 	f.DeadWebhook("/deployments/coredns")
 	f.Host("kube-node-1").Machine.Edit(func(s *hosttest.State) { s.Sysctls["net.ipv4.ip_forward"] = "0" })
 	const why = "cluster/object:Deployment kube-system/coredns could not be looked at: failed calling webhook"
-	if out := told(t, f, 2, "check"); !strings.Contains(out, "net.ipv4.ip_forward is 0, not 1") || !strings.Contains(out, why) {
+	if out := told(t, f, 2, "check"); !strings.Contains(out, "net.ipv4.ip_forward: 0 -> 1") || !strings.Contains(out, why) {
 		t.Errorf("check says:\n%s", out)
 	}
 	if out := told(t, f, 2, "plan"); !strings.Contains(out, why) || !strings.Contains(out, "2 to update, 1 that cannot be seen now;") {

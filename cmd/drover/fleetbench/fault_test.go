@@ -360,7 +360,7 @@ func TestProofOfAKilledRunGoes(t *testing.T) {
 	}
 	running <- c.Process
 	_ = c.Wait() // it was killed
-	const left = "~ block:kube-node-1: proof is left by an interrupted run, not wanted"
+	const left = "~ block:kube-node-1: proof: left by an interrupted run → (none)"
 	if out, _ := f.Command(drover, "plan").CombinedOutput(); !strings.Contains(string(out), left) {
 		t.Errorf("it does not say %q:\n%s", left, out)
 	}

@@ -40,7 +40,7 @@ func TestProofIsWantedUntilItWasHad(t *testing.T) {
 	f.Add(1)
 	add := []string{"node", "add", "kube-node-2", "--auto-approve"}
 	unanswered(t, f, add...)
-	const unproven = "~ block:kube-node-2: block is not verified: no pod on the node has answered yet; until then it has no service addresses, not there"
+	const unproven = "~ block:kube-node-2: block: not verified: no pod on the node has answered yet; until then it has no service addresses"
 	says(t, said(t, f, 2, "plan"), unproven)
 	f.InjectWrite(hosttest.Fault{Do: hosttest.Fail, Match: "/pods/drover-proof-kube-node-2"})
 	says(t, said(t, f, 1, add...), "cluster/block:kube-node-2  FAILED")

@@ -217,7 +217,7 @@ func TestTheFactMovesWithItsHost(t *testing.T) {
 	h.Machine.Edit(func(s *hosttest.State) {
 		delete(s.Files, "/var/lib/kubelet/config.yaml")
 	})
-	says(t, said(t, f, 2, "plan"), "~ fact:drover: tells of ")
+	says(t, said(t, f, 2, "plan"), "~ fact:drover: reflects ")
 	said(t, f, 0, "apply", "--auto-approve")
 	for name, text := range facts() {
 		if (text != was[name]) != (name == "kube-node-2") {
@@ -290,7 +290,7 @@ func TestTheFactTellsOfAKilledRun(t *testing.T) {
 	if s := h.Machine.State(); s.Sysctls["net.ipv4.ip_forward"] != "1" || s.Files[factPath].Content != was.Content {
 		t.Fatalf("the setting is %s, the fact\n%s", s.Sysctls["net.ipv4.ip_forward"], s.Files[factPath].Content)
 	}
-	says(t, said(t, f, 2, "plan"), "~ fact:drover: mode is 0444, left by an interrupted change, not 0644\n", "1 to update")
+	says(t, said(t, f, 2, "plan"), "~ fact:drover: mode: 0444, left by an interrupted change → 0644\n", "1 to update")
 	said(t, f, 0, "apply", "--auto-approve")
 	if now := h.Machine.State().Files[factPath]; now.Content == was.Content || now.Mode != was.Mode {
 		t.Errorf("the fact does not tell of the change: %s\n%s", now.Mode, now.Content)

@@ -104,7 +104,7 @@ func (v *visits) added(t *testing.T, names ...string) {
 func (v *visits) goes(t *testing.T, name string) {
 	t.Helper()
 	shown := v.drover(t, "plan", "--prune", name)
-	if shown.Code != 2 || !strings.Contains(shown.Stdout, "drain:"+name+": pods is default/web-") || !strings.Contains(shown.Stdout, "- node:"+name) {
+	if shown.Code != 2 || !strings.Contains(shown.Stdout, "drain:"+name+": pods: default/web-") || !strings.Contains(shown.Stdout, "- node:"+name) {
 		t.Errorf("the plan does not show it: %s", shown)
 	}
 	v.drive(t, "node", "remove", name, "--auto-approve")
@@ -120,7 +120,7 @@ func (v *visits) replaced(t *testing.T) {
 	at := v.at(guest)
 	uid := v.kubectl(t, "get", "node", guest, "-o", "jsonpath={.metadata.uid}")
 	shown := v.drover(t, "plan", "--replace", guest)
-	for _, want := range []string{"drain:" + guest + ": pods is default/web-", "- former-node:" + guest, "+ node:" + guest, guest + "@" + from, "- reset:drover"} {
+	for _, want := range []string{"drain:" + guest + ": pods: default/web-", "- former-node:" + guest, "+ node:" + guest, guest + "@" + from, "- reset:drover"} {
 		if shown.Code != 2 || !strings.Contains(shown.Stdout, want) {
 			t.Errorf("the plan does not show %q: %s", want, shown)
 		}

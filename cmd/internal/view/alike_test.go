@@ -24,7 +24,7 @@ func TestPlanOfManyHosts(t *testing.T) {
 			add(host, "file", "/etc/a", plan.Create, "absent")
 			continue
 		}
-		add(host, "sysctl", "kubernetes", plan.Update, "net.ipv4.ip_forward is 0, not 1")
+		add(host, "sysctl", "kubernetes", plan.Update, "net.ipv4.ip_forward: 0 → 1")
 		add(host, "unit", "kubelet.service", plan.Update, fmt.Sprintf("inputs is sha256:%012x, not sha256:%012x", n, n+1))
 	}
 	for n := range hosts {
@@ -38,7 +38,7 @@ func TestPlanOfManyHosts(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := `kube-node-1, kube-node-2, kube-node-3 and 4996 more
-  ~ sysctl:kubernetes: net.ipv4.ip_forward is 0, not 1
+  ~ sysctl:kubernetes: net.ipv4.ip_forward: 0 → 1
   ~ unit:kubelet.service: inputs is sha256:…, not sha256:…
 kube-node-18
   + file:/etc/a

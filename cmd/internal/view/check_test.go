@@ -57,12 +57,12 @@ func TestACheckTellsTheMostImportantFirst(t *testing.T) {
 			change("m1", "unit:etcd", plan.NoOp, ""),
 			change("n1", "sysctl:k", plan.Update, "it is sha256:89ab, not sha256:4567"),
 			change("n1", "file:/etc/b", plan.Delete, "not wanted"),
-			change("n1", "unit:kubelet", plan.Update, "it is inactive, not active"),
+			change("n1", "unit:kubelet", plan.Update, "inactive → active"),
 		}},
 	}
 	const want = `not known: the API could not be asked: refused and refused
 n9 could not be looked at: no route
-n1: ~ unit:kubelet: it is inactive, not active
+n1: ~ unit:kubelet: inactive → active
 n1: - file:/etc/b: not wanted
 m1, n1: ~ sysctl:k: it is sha256:…, not sha256:…
 m1: + file:/etc/a

@@ -25,7 +25,7 @@ func byHand(missing map[string][]string) plan.Plan {
 		for i, h := range hosts {
 			c := plan.Change{Item: plan.Item{ID: plan.NewID(h, "bgp", f5)}, Action: plan.NoOp}
 			if slices.Contains(missing[f5], h) {
-				c.Action, c.Reason = plan.Update, "session with "+f5+" is Active, not Established"
+				c.Action, c.Reason = plan.Update, "session with "+f5+": Active → Established"
 				one.Missing = append(one.Missing, h)
 				one.Enter = append(one.Enter, fmt.Sprintf(" neighbor 10.90.0.1%d peer-group c1", i))
 			} else {

@@ -109,22 +109,22 @@ func TestSessionsByHand(t *testing.T) {
 		"all are up":    {map[string]string{"m1": upSays, "n1": upSays, "n2": upSays}, "", nil, []string{"m1", "n1", "n2"}, nil, []string{}},
 		"one was added": {
 			map[string]string{"m1": upSays, "n1": upSays, "n2": downSays}, "",
-			[]string{"n2/bgp:f5-b update session with f5-b is Active (Socket: Connection refused), not Established"},
+			[]string{"n2/bgp:f5-b update session with f5-b: Active (Socket: Connection refused) → Established"},
 			[]string{"m1", "n1"}, []string{"n2"},
 			[]string{"enable", "configure terminal", "router bgp 64512", " neighbor 10.90.0.22 peer-group c1", "end", "write"},
 		},
 		"BIRD does not answer": {
 			map[string]string{"m1": upSays, "n1": "exit code 124", "n2": birdSays("")}, "",
 			[]string{
-				"n1/bgp:f5-b update session with f5-b is unknown: not what BIRD's \"show protocols\" prints: \"exit code 124\", not Established",
-				"n2/bgp:f5-b update session with f5-b is none, not Established",
+				"n1/bgp:f5-b update session with f5-b: unknown: not what BIRD's \"show protocols\" prints: \"exit code 124\" → Established",
+				"n2/bgp:f5-b update session with f5-b: none → Established",
 			},
 			[]string{"m1"}, []string{"n1", "n2"},
 			[]string{"enable", "configure terminal", "router bgp 64512", " neighbor 10.90.0.21 peer-group c1", " neighbor 10.90.0.22 peer-group c1", "end", "write"},
 		},
 		"one is away": {
 			map[string]string{"m1": upSays, "n1": downSays}, "n2",
-			[]string{"n1/bgp:f5-b update session with f5-b is Active (Socket: Connection refused), not Established"},
+			[]string{"n1/bgp:f5-b update session with f5-b: Active (Socket: Connection refused) → Established"},
 			[]string{"m1"}, []string{"n1"},
 			[]string{"enable", "configure terminal", "router bgp 64512", " neighbor 10.90.0.21 peer-group c1", "end", "write"},
 		},

@@ -1,0 +1,10 @@
+package plan
+
+// Details help an operator to approve a pending change. They affect neither what is done nor [Drift].
+type Details struct {
+	// Diff has the changed lines of a file. Each begins with "- " (removed), "+ " (added) or two spaces
+	// (context). Possible secrets are masked and control characters escaped.
+	Diff []string `json:"diff,omitempty"`
+	// Interrupts says what clients, sessions or pods will notice: "all BGP sessions of f5-a".
+	Interrupts string `json:"interrupts,omitempty"`
+}
