@@ -28,6 +28,6 @@ func TestABigIPWhosePasswordOnlyTheClusterKnows(t *testing.T) {
 	f.Add(1)
 	f.Host("kube-node-2").Swap.Store(1 << 20) // which ends each run before it touches anything
 	for _, verb := range [][]string{{"preflight"}, {"node", "add", "kube-node-2", "--auto-approve"}, {"apply", "--auto-approve"}} {
-		says(t, said(t, f, 1, verb...), "swap-on", "whether it reaches f5-a for BGP, at 10.90.9.5:179, cannot be told")
+		says(t, said(t, f, 1, verb...), "swap-on", "cannot test whether it reaches f5-a for BGP, at 10.90.9.5:179")
 	}
 }

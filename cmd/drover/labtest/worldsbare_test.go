@@ -23,12 +23,12 @@ func bareWorlds() map[string]world {
 		"a wrong key": {
 			inventory: func(t *testing.T, _ *cluster, s *shape) { s.Identity = newKey(t, "stranger") },
 			codes:     map[string]int{"preflight": 77, "apply": 77},
-			says:      []string{master + ": user ops is not let in", node + ": user ops is not let in", "fix: `ssh -p 22 ops@"},
+			says:      []string{master + ": user ops could not authenticate", node + ": user ops could not authenticate", "fix: `ssh -p 22 ops@"},
 		},
 		"a wrong host key": {
 			inventory: func(t *testing.T, c *cluster, s *shape) { s.KnownHosts = c.strangersKey(t, master) },
 			codes:     map[string]int{"preflight": 77, "apply": 77},
-			says:      []string{master + ": its host key has CHANGED: known is ssh-ed25519 SHA256:", "fix: if the machine was not reinstalled, somebody may be listening in: stop here."},
+			says:      []string{master + ": its host key has CHANGED: known is ssh-ed25519 SHA256:", "fix: if the machine was not reinstalled, this may be a man-in-the-middle attack: stop here."},
 		},
 		"sudo that refuses": {
 			spoil: on(master, "echo 'ops ALL=(ALL) ALL' > /etc/sudoers.d/ops"),
@@ -61,7 +61,7 @@ func bareWorlds() map[string]world {
 		"a clock that is 5 minutes off": {
 			spoil:   on(node, `printf '#!/bin/dash\nexec /usr/bin/date -d "+5 minutes" "$@"\n' > /usr/local/bin/date; chmod 755 /usr/local/bin/date`),
 			codes:   refused(),
-			says:    found("clock-offset", node, "ahead of the one here", "have it keep the time"),
+			says:    found("clock-offset", node, "ahead of the one here", "enable time synchronization"),
 			instead: func(s *shape) { s.Waive = map[string]string{"clock-offset": "only the date is wrong"} },
 			clear:   on(node, "rm /usr/local/bin/date"),
 		},

@@ -144,7 +144,7 @@ func TestNobodyToAsk(t *testing.T) {
 		says []string
 	}{
 		{[]string{"-K", "facts"}, 64, []string{"--ask-become-pass asks on a terminal", "become_password = file("}},
-		{[]string{"facts"}, 77, []string{"ops is not let in", "/id is encrypted", "nobody to ask for its passphrase", "fix: `ssh-add ", "on a terminal"}},
+		{[]string{"facts"}, 77, []string{"ops could not authenticate", "/id is encrypted", "cannot prompt for its passphrase", "fix: `ssh-add ", "on a terminal"}},
 	} {
 		c := f.drover(t, test.args...)
 		c.SysProcAttr = &syscall.SysProcAttr{Setsid: true}

@@ -67,7 +67,7 @@ func TestPortsThatCannotBeTried(t *testing.T) {
 	f := newFleet(t, 2, hosttest.Config{NoForwarding: true}, "", "")
 	c := f.drover(t, "preflight")
 	out, _ := c.CombinedOutput()
-	for _, want := range []string{"WARN  port-unreachable  kube-master-1, kube-node-1\n      which ports it reaches", "FAIL  port-unreachable  kube-master-1\n      its sshd forwards no connections"} {
+	for _, want := range []string{"WARN  port-unreachable  kube-master-1, kube-node-1\n      its connections to other hosts", "FAIL  port-unreachable  kube-master-1\n      its sshd forbids TCP forwarding"} {
 		if code := c.ProcessState.ExitCode(); code != 1 || !strings.Contains(string(out), want) {
 			t.Errorf("exit %d, want 1 and %q\n%s", code, want, out)
 		}

@@ -17,7 +17,7 @@ func silenceLimit(p ssh.Phase, asked bool) time.Duration {
 	switch {
 	case asked:
 		return 20 * time.Second
-	case p == ssh.Talking:
+	case p == ssh.Reading:
 		return 10 * time.Second
 	}
 	return 5 * time.Second

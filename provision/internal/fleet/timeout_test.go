@@ -18,14 +18,14 @@ func TestSilentNodesDelayNoOthers(t *testing.T) {
 	all := f.newTimeouts()
 	defer all.end()
 	ctx, off := all.begin(t.Context(), "off")
-	off.answered(ssh.Calling)
+	off.answered(ssh.Dialing)
 	_, master := all.begin(t.Context(), "m")
-	master.answered(ssh.Calling)
+	master.answered(ssh.Dialing)
 	_, preparing := all.begin(t.Context(), "preparing")
 	_, hanging := all.begin(t.Context(), "hanging")
-	hanging.answered(ssh.Talking)
+	hanging.answered(ssh.Reading)
 	_, idle := all.begin(t.Context(), "idle")
-	idle.answered(ssh.Talking)
+	idle.answered(ssh.Reading)
 	idle.connected()
 
 	for _, awaited := range []struct {

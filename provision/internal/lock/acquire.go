@@ -9,57 +9,56 @@ import (
 	"time"
 )
 
-// Request is how the lock is to be taken.
+// Request holds the parameters for acquiring the lock.
 type Request struct {
 	Claim
 	Observed Observation
-	// Wait is how long somebody else may hold it before that is an error.
+	// Wait is how long to wait for another run to release the lock.
 	Wait time.Duration
-	// Break are runs that it is taken from, as State.Runs has them, and from no other.
+	// Break lists the runs, from State.Runs, whose claims are overridden.
 	Break []string
-	// Waiting is told once who is waited for; may be nil.
+	// Waiting is called once with the holder that is being waited for. It may be nil.
 	Waiting func(*BusyError)
 }
 
 const (
-	// settling is how long a claim may be one of somebody who does not get enough
-	// masters, and gives it back.
-	settling = 3 * time.Second
-	// pace is the longest pause between two tries.
-	pace = time.Second
+	// withdrawTime is how long a run that failed to get a majority may take to withdraw its claims.
+	withdrawTime = 3 * time.Second
+	// maxRetryDelay is the longest pause between two attempts.
+	maxRetryDelay = time.Second
 )
 
-// Acquire takes the lock, or says who holds it.
+// Acquire acquires the lock and starts renewing it. If another run holds it, the error is a *BusyError.
 func (f Fleet) Acquire(ctx context.Context, r Request) (*Lease, error) {
-	h, err := f.filled().acquire(ctx, r)
+	h, err := f.withDefaults().acquire(ctx, r)
 	if err == nil {
-		h.keep(ctx)
+		h.startRenewal(ctx)
 	}
 	return h, err
 }
 
-// acquire takes it, and does not renew it yet.
+// acquire acquires the lock without starting the renewal.
 func (f Fleet) acquire(ctx context.Context, r Request) (*Lease, error) {
-	start, epoch, over, told := f.clock.now(), r.Observed.Epoch+1, r.Break, false
+	start, epoch, override, notified := f.clock.now(), r.Observed.Epoch+1, r.Break, false
 	for {
 		began := f.clock.now()
-		replies := f.claim(ctx, call{verb: "take", epoch: epoch, over: over, claim: r.Claim})
+		replies := f.claim(ctx, call{verb: "take", epoch: epoch, override: override, claim: r.Claim})
 		won, rival, top, errs := f.count(replies)
 		waited := f.clock.now().Sub(start)
 		if f.Majority(func(m string) bool { return won[m] != nil }) {
-			return f.hold(ctx, r, epoch, won, began), nil
+			return f.newLease(ctx, r, epoch, won, began), nil
 		}
-		f.giveBack(ctx, replies, call{verb: "withdraw", epoch: epoch, claim: r.Claim})
+		f.withdraw(ctx, replies, call{verb: "withdraw", epoch: epoch, claim: r.Claim})
 		if err := ctx.Err(); err != nil {
 			return nil, context.Cause(ctx)
 		}
-		// A claim that was in the way may be gone when its master tells of it.
-		vague := refusals(replies)
-		if rival == nil && top < epoch && (len(vague) == 0 || waited >= max(r.Wait, settling)) {
-			return nil, &NoQuorumError{Have: len(won), Of: max(len(f.Declared), len(f.Actual)), Errs: slices.Concat(errs, vague, f.Unreachable)}
+		// A conflicting claim may be gone by the time the master lists its claims.
+		rejections := refusals(replies)
+		if rival == nil && top < epoch && (len(rejections) == 0 || waited >= max(r.Wait, withdrawTime)) {
+			return nil, &NoQuorumError{Have: len(won), Of: max(len(f.Declared), len(f.Actual)), Errs: slices.Concat(errs, rejections, f.Unreachable)}
 		}
 		if len(r.Break) > 0 && (rival != nil || top >= epoch) {
-			return nil, errors.New("the fleet's lock was taken by another drover just now, and is not broken\n  fix: look with `drover lock show` who has it, and decide again")
+			return nil, errors.New("the fleet's lock was taken by another drover just now, and is not broken\n  fix: check the holder with `drover lock show`, and decide again")
 		}
 		if top >= epoch {
 			epoch = top + 1
@@ -68,29 +67,29 @@ func (f Fleet) acquire(ctx context.Context, r Request) (*Lease, error) {
 			rival.Waited = waited
 			switch {
 			case rival.Dead():
-				over = []string{rival.Run}
+				override = []string{rival.Run}
 				continue
-			case rival.Waited >= r.Wait && (rival.Waited >= settling || f.settled(ctx, rival)):
+			case rival.Waited >= r.Wait && (rival.Waited >= withdrawTime || f.holdsLock(ctx, rival)):
 				return nil, rival
-			case r.Waiting != nil && !told && rival.Waited >= settling:
-				told = true
+			case r.Waiting != nil && !notified && rival.Waited >= withdrawTime:
+				notified = true
 				r.Waiting(rival)
 			}
 		}
-		if err := f.clock.pause(ctx, pace/10+rand.N(pace*9/10)); err != nil {
+		if err := f.clock.pause(ctx, maxRetryDelay/10+rand.N(maxRetryDelay*9/10)); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// claim asks the first master, and, when that agrees, the others at once: who comes
-// second meets who came first there, and takes nothing that has to be given back.
+// claim claims the first master that answers and, if that succeeds, the others concurrently. Competing runs therefore collide on
+// the first master, and the loser has nothing to withdraw.
 func (f Fleet) claim(ctx context.Context, c call) []reply {
 	var out []reply
 	for i, m := range f.Masters {
 		a, err := f.ask(ctx, m, c)
 		out = append(out, reply{m, a, err})
-		if err == nil && a.verdict == granted {
+		if err == nil && a.result == granted {
 			return append(out, f.askAll(ctx, f.Masters[i+1:], c)...)
 		}
 		if err == nil {
@@ -100,8 +99,7 @@ func (f Fleet) claim(ctx context.Context, c call) []reply {
 	return out
 }
 
-// count tells who agreed, who stands in the way, what the highest epoch is, and
-// what went wrong.
+// count returns the masters that granted the claim, the conflicting claim, the highest epoch and the errors.
 func (f Fleet) count(replies []reply) (won map[string]Conn, rival *BusyError, top uint64, errs []error) {
 	won = map[string]Conn{}
 	for _, r := range replies {
@@ -109,7 +107,7 @@ func (f Fleet) count(replies []reply) (won map[string]Conn, rival *BusyError, to
 			errs = append(errs, r.err)
 			continue
 		}
-		if r.verdict == granted {
+		if r.result == granted {
 			won[r.conn.Name()] = r.conn
 			continue
 		}
@@ -123,22 +121,22 @@ func (f Fleet) count(replies []reply) (won map[string]Conn, rival *BusyError, to
 	return won, rival, top, errs
 }
 
-// refusals are what masters said who did not agree.
+// refusals returns an error for each master that rejected the claim.
 func refusals(replies []reply) (errs []error) {
 	for _, r := range replies {
-		if r.err == nil && r.verdict != granted {
-			errs = append(errs, fmt.Errorf("%s says %q, and shows no claim that is in the way", r.conn.Name(), r.verdict))
+		if r.err == nil && r.result != granted {
+			errs = append(errs, fmt.Errorf("%s says %q, and shows no claim that is in the way", r.conn.Name(), r.result))
 		}
 	}
 	return errs
 }
 
-// giveBack withdraws what was claimed, also where no answer came: it may have been
-// granted. What cannot be given back ends with its lease.
-func (f Fleet) giveBack(ctx context.Context, replies []reply, c call) {
+// withdraw withdraws a claim, also from masters that did not answer and may have granted it. A claim that cannot be withdrawn
+// expires.
+func (f Fleet) withdraw(ctx context.Context, replies []reply, c call) {
 	var to []Conn
 	for _, r := range replies {
-		if r.err != nil || r.verdict == granted {
+		if r.err != nil || r.result == granted {
 			to = append(to, r.conn)
 		}
 	}
@@ -147,16 +145,16 @@ func (f Fleet) giveBack(ctx context.Context, replies []reply, c call) {
 	f.askAll(ctx, to, c)
 }
 
-// settled reports whether a rival holds the lock for certain.
-func (f Fleet) settled(ctx context.Context, rival *BusyError) bool {
-	if rival.Age >= settling {
+// holdsLock reports whether the other run holds the lock, rather than still competing for it.
+func (f Fleet) holdsLock(ctx context.Context, rival *BusyError) bool {
+	if rival.Age >= withdrawTime {
 		return true
 	}
 	s := f.Show(ctx)
 	return s.Held && s.Entry.Run == rival.Run
 }
 
-// pause waits, or until ctx ends.
+// pause sleeps for d or until ctx ends.
 func pause(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -37,10 +37,10 @@ func TestAClaimThatIsGoneIsNotInTheWay(t *testing.T) {
 	f.Masters = []Conn{&shy{w.masters[0], 1000}}
 	_, err := f.acquire(t.Context(), Request{Claim: claimOf("b"), Observed: Observation{Epoch: 1}})
 	var few *NoQuorumError
-	if !errors.As(err, &few) || !strings.Contains(err.Error(), `0 of 1 could be had: m1 says "busy", and shows no claim that is in the way`) {
+	if !errors.As(err, &few) || !strings.Contains(err.Error(), `0 of 1 masters answered, and a majority is needed: m1 says "busy", and shows no claim that is in the way`) {
 		t.Errorf("%v", err)
 	}
-	if w.now.Sub(began) < settling {
+	if w.now.Sub(began) < withdrawTime {
 		t.Errorf("it was given up after %s", w.now.Sub(began))
 	}
 }
@@ -73,7 +73,7 @@ func TestOnlyWhoWasSeenIsBroken(t *testing.T) {
 	w := newWorld(3, 1)
 	f := w.fleet()
 	third := f.Masters[2]
-	if a, err := f.ask(t.Context(), third, call{verb: "take", epoch: 2, claim: claimOf("a")}); err != nil || a.verdict != granted {
+	if a, err := f.ask(t.Context(), third, call{verb: "take", epoch: 2, claim: claimOf("a")}); err != nil || a.result != granted {
 		t.Fatalf("%+v, %v", a, err)
 	}
 	seen := f.Show(t.Context())
@@ -85,7 +85,7 @@ func TestOnlyWhoWasSeenIsBroken(t *testing.T) {
 	if _, err := f.acquire(t.Context(), seize); err == nil || !strings.Contains(err.Error(), "taken by another drover just now") {
 		t.Errorf("%v", err)
 	}
-	if lost, err := later.again(t.Context(), nil); lost || err != nil {
+	if lost, err := later.renewOnce(t.Context(), nil); lost || err != nil {
 		t.Errorf("lost: %t, %v", lost, err)
 	}
 	seize.Break, seize.Observed.Epoch = f.Show(t.Context()).Runs, 3

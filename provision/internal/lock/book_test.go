@@ -64,7 +64,7 @@ func (b *book) call(verb string, epoch uint64, run string, ttl int, over, claim 
 	rival := func() (verdict string) {
 		for _, e := range b.names() {
 			if e > epoch {
-				return outrun
+				return superseded
 			}
 			if r, _ := b.load(e, ttl); e < epoch && r.left > 0 && !strings.Contains(","+over+",", ","+cmp.Or(r.run, "?")+",") {
 				verdict = busy
@@ -83,8 +83,8 @@ func (b *book) call(verb string, epoch uint64, run string, ttl int, over, claim 
 		switch {
 		case !ours():
 			return gone
-		case rival() == outrun:
-			return outrun
+		case rival() == superseded:
+			return superseded
 		}
 		r, _ := b.load(epoch, ttl)
 		if r.boot != b.boot {
@@ -106,7 +106,7 @@ func (b *book) call(verb string, epoch uint64, run string, ttl int, over, claim 
 		switch verdict = rival(); {
 		case verdict != "":
 		case there && r.left <= 0:
-			verdict = outrun
+			verdict = superseded
 		case there && r.run != run:
 			verdict = busy
 		case there:
@@ -137,8 +137,8 @@ func TestTheBookIsTheScript(t *testing.T) {
 		boot := func(name string, up int) { b.boot = name; m.boot = name; at(up) }
 		both := func(verb string, epoch uint64, run string, over ...string) {
 			t.Helper()
-			c := call{verb: verb, epoch: epoch, claim: claimOf(run), over: over}
-			cmd := fleetOf(m).filled().command(c)
+			c := call{verb: verb, epoch: epoch, claim: claimOf(run), override: over}
+			cmd := fleetOf(m).withDefaults().command(c)
 			want := b.call(verb, epoch, run, 60, cmd.Argv[9], c.claim.text())
 			res, err := m.RunUnfenced(t.Context(), cmd)
 			if err != nil || string(res.Stdout) != want {

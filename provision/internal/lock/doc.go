@@ -1,10 +1,9 @@
-// Package lock is the fleet's lock: who may change hosts, one drover at a time.
+// Package lock implements the fleet lock, which lets only one drover run at a time change a cluster's hosts.
 //
-// A claim is a small file on each master, named by its epoch. Who has claims on
-// more than half of the masters holds the lock; the next holder's epoch is higher.
-// A claim is good for a while, its lease, as the master's own clock counts it: clocks
-// of different machines are never compared. The holder renews its lease, and stops
-// everything when it cannot be sure of it any more. What a holder that does not know
-// yet might still send is refused by the hosts: each keeps the highest epoch that
-// changed anything there (package ssh asks for it with every change).
+// A claim is a small file on a master, named after its epoch. The run with claims on a majority of the masters holds the lock,
+// and each new holder has a higher epoch. A claim expires after its TTL by the master's own clock; clocks of different machines
+// are never compared. The holder renews its lease, and stops all changes when the lease may have expired.
+//
+// The epoch is also a fencing token. Each host stores the highest epoch that changed it, and rejects changes from a run that has
+// lost the lock (see ssh.Fence).
 package lock

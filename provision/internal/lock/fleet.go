@@ -19,26 +19,24 @@ import (
 //go:embed lock.sh
 var script string
 
-// DefaultTTL is how long a claim is good when nobody says otherwise: longer than masters
-// that come up, with a busy disk, let anybody wait.
+// DefaultTTL is the default lifetime of a claim. It exceeds the delays of a master whose disk is busy during bootstrap.
 const DefaultTTL = 2 * time.Minute
 
-// callLimit bounds one call of one master.
+// callLimit is the timeout of one call to a master.
 const callLimit = 10 * time.Second
 
-// Conn is a way to a master. RunUnfenced runs a command beside all others: it does not
-// wait until there is a place for one more.
+// Conn is a connection to a master. RunUnfenced must not wait for a free session, so that
+// other commands cannot delay a renewal.
 type Conn interface {
 	Name() string
 	RunUnfenced(ctx context.Context, c host.Cmd) (host.Result, error)
 }
 
-// Quorum says who decides: more than half of the masters that the inventory
-// declares, and more than half of those that are masters now. Two inventories of one
-// cluster need not declare the same.
+// Quorum defines the majority that the lock needs: more than half of the masters that the inventory declares, and more than half
+// of the actual masters. Both are needed because two inventories of one cluster may declare different masters.
 type Quorum struct{ Declared, Actual []string }
 
-// Majority reports whether those who agree are enough.
+// Majority reports whether the masters that agree form a quorum.
 func (e Quorum) Majority(agree func(master string) bool) bool {
 	for _, all := range [][]string{e.Declared, e.Actual} {
 		n := 0
@@ -54,26 +52,26 @@ func (e Quorum) Majority(agree func(master string) bool) bool {
 	return true
 }
 
-// Fleet is where the lock is.
+// Fleet is a client of the lock on a cluster's masters.
 type Fleet struct {
-	Masters []Conn // that were reached, in an order that is everybody's
+	Masters []Conn // the reachable masters, in the same order for every run
 	Quorum
-	TTL time.Duration // 0 is Lease
-	Dir string        // "" is Dir
-	// Unreachable are errors of masters that were not reached.
+	TTL time.Duration // defaults to DefaultTTL
+	Dir string        // defaults to Dir
+	// Unreachable holds the connection errors of the other masters.
 	Unreachable []error
 
-	clock  clock
-	atOnce int // how many masters are asked at the same time; 0: all
+	clock       clock
+	parallelism int // how many masters are asked at the same time; 0: all
 }
 
-// clock is how time passes; a test has it pass by hand.
+// clock lets tests control time.
 type clock struct {
 	now   func() time.Time
 	pause func(context.Context, time.Duration) error
 }
 
-func (f Fleet) filled() Fleet {
+func (f Fleet) withDefaults() Fleet {
 	if f.TTL == 0 {
 		f.TTL = DefaultTTL
 	}
@@ -83,28 +81,28 @@ func (f Fleet) filled() Fleet {
 	if f.clock.now == nil {
 		f.clock = clock{time.Now, pause}
 	}
-	if f.atOnce == 0 {
-		f.atOnce = -1
+	if f.parallelism == 0 {
+		f.parallelism = -1
 	}
 	return f
 }
 
-// call is one call of the script.
+// call holds the arguments of one invocation of lock.sh.
 type call struct {
-	verb  string
-	epoch uint64
-	over  []string // runs whose claims count for nothing; "" is one that was lost
-	claim Claim
+	verb     string
+	epoch    uint64
+	override []string // runs whose claims are ignored; "" stands for an unreadable claim
+	claim    Claim
 }
 
 func (f Fleet) command(c call) host.Cmd {
-	over := make([]string, len(c.over))
-	for i, run := range c.over {
-		over[i] = cmp.Or(run, "?")
+	override := make([]string, len(c.override))
+	for i, run := range c.override {
+		override[i] = cmp.Or(run, "?")
 	}
 	return host.Cmd{Limit: callLimit, Argv: []string{
 		"sh", "-c", script, "drover-lock", c.verb, f.Dir, strconv.FormatUint(c.epoch, 10), c.claim.Run,
-		strconv.Itoa(int(f.TTL / time.Second)), strings.Join(over, ","), c.claim.text(), "/proc",
+		strconv.Itoa(int(f.TTL / time.Second)), strings.Join(override, ","), c.claim.text(), "/proc",
 	}}
 }
 
@@ -116,25 +114,25 @@ func (f Fleet) ask(ctx context.Context, m Conn, c call) (answer, error) {
 	if res.Exit != 0 {
 		return answer{}, &host.ExitError{Host: m.Name(), Cmd: "drover-lock " + c.verb, Exit: res.Exit, Stderr: string(res.Stderr)}
 	}
-	a, err := read(string(res.Stdout))
+	a, err := parseAnswer(string(res.Stdout))
 	if err != nil {
 		return answer{}, fmt.Errorf("%s: the fleet's lock: %w", m.Name(), err)
 	}
 	return a, nil
 }
 
-// reply is what came of a call.
+// reply is a master's answer to a call, or the error.
 type reply struct {
 	conn Conn
 	answer
 	err error
 }
 
-// askAll asks masters at once.
+// askAll sends a call to the masters concurrently.
 func (f Fleet) askAll(ctx context.Context, masters []Conn, c call) []reply {
 	out := make([]reply, len(masters))
 	var g errgroup.Group
-	g.SetLimit(f.atOnce)
+	g.SetLimit(f.parallelism)
 	for i, m := range masters {
 		g.Go(func() error {
 			a, err := f.ask(ctx, m, c)
@@ -142,24 +140,24 @@ func (f Fleet) askAll(ctx context.Context, masters []Conn, c call) []reply {
 			return nil
 		})
 	}
-	_ = g.Wait() // each has its own
+	_ = g.Wait() // errors are in the replies
 	return out
 }
 
-// State is the lock as the masters have it.
+// State is the state of the lock on the masters.
 type State struct {
-	// Held is whether somebody's claim is good on more than half of the masters.
+	// Held reports whether one run has valid claims on a majority of the masters.
 	Held  bool
-	Entry Entry // of the highest epoch that counts; zero when there never was any
-	// Runs are those that have a good claim on any master; "" is one that was lost.
+	Entry Entry // the holder's claim, or else the one with the highest epoch; zero if there is none
+	// Runs lists the runs with a valid claim on any master; "" stands for an unreadable claim.
 	Runs []string
-	// Masters are what each says of the claim of the highest epoch that it has.
+	// Masters maps each master to its claim with the highest epoch.
 	Masters map[string]Entry
-	// Failed are masters that were reached and did not answer, and why.
+	// Failed holds the errors of connected masters that did not answer.
 	Failed map[string]error
 }
 
-// Observation is what a request for the lock has to know of it: the highest epoch that was.
+// Observation returns the highest epoch, for use in a Request.
 func (s State) Observation() Observation {
 	seen := Observation{Epoch: s.Entry.Epoch}
 	for _, e := range s.Masters {
@@ -168,15 +166,15 @@ func (s State) Observation() Observation {
 	return seen
 }
 
-// Show looks at the lock and changes nothing.
+// Show reads the state of the lock without changing it.
 func (f Fleet) Show(ctx context.Context) State {
-	f = f.filled()
+	f = f.withDefaults()
 	return f.state(f.askAll(ctx, f.Masters, call{verb: "show"}))
 }
 
 func (f Fleet) state(replies []reply) State {
 	s := State{Masters: map[string]Entry{}, Failed: map[string]error{}}
-	runs := map[string][]string{} // whose claim is good, where
+	runs := map[string][]string{} // run → masters with a valid claim
 	for _, r := range replies {
 		if r.err != nil {
 			s.Failed[r.conn.Name()] = r.err
@@ -202,7 +200,7 @@ func (f Fleet) state(replies []reply) State {
 	return s
 }
 
-// longest is a run's claim with the longest lease that any master gives it.
+// longest returns the run's claim with the most time left.
 func (f Fleet) longest(replies []reply, run string) (top Entry) {
 	for _, r := range replies {
 		for _, e := range r.entries {
@@ -214,13 +212,13 @@ func (f Fleet) longest(replies []reply, run string) (top Entry) {
 	return top
 }
 
-// Observation is what claims an earlier look came upon.
+// Observation is the state of the lock when the hosts were probed.
 type Observation struct {
-	Epoch uint64 // the highest
-	Held  bool   // it had not been given back
+	Epoch uint64 // the highest epoch
+	Held  bool   // that claim had not been released
 }
 
-// Observe makes it of the texts of a look's files, of all masters.
+// Observe derives an Observation from the probed files of each master, given as path → content.
 func Observe(texts ...map[string]string) (s Observation) {
 	for _, files := range texts {
 		for name, text := range files {
@@ -233,7 +231,7 @@ func Observe(texts ...map[string]string) (s Observation) {
 			case e.Epoch > s.Epoch:
 				s = Observation{e.Epoch, !e.Released}
 			case e.Epoch == s.Epoch:
-				s.Held = s.Held && !e.Released // given back on one is given back
+				s.Held = s.Held && !e.Released // a release on one master is enough
 			}
 		}
 	}

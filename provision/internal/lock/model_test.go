@@ -76,7 +76,7 @@ func (w *world) tell(format string, args ...any) {
 
 // fleet is the masters as somebody reaches them now.
 func (w *world) fleet() Fleet {
-	f := Fleet{TTL: modelLease, atOnce: 1, clock: clock{
+	f := Fleet{TTL: modelLease, parallelism: 1, clock: clock{
 		now: func() time.Time { return w.now },
 		pause: func(context.Context, time.Duration) error {
 			w.now = w.now.Add(700 * time.Millisecond)
@@ -91,7 +91,7 @@ func (w *world) fleet() Fleet {
 			f.Masters = append(f.Masters, m)
 		}
 	}
-	return f.filled()
+	return f.withDefaults()
 }
 
 func (m *modelMaster) Name() string { return m.name }
@@ -216,7 +216,7 @@ func (w *world) renew(d *modelDrover) {
 	if d.held == nil {
 		return
 	}
-	lost, err := d.held.again(context.Background(), nil)
+	lost, err := d.held.renewOnce(context.Background(), nil)
 	w.tell("%s renews: lost: %t, %v", d.name, lost, err)
 	if lost {
 		d.held = nil

@@ -9,22 +9,21 @@ import (
 	"syscall"
 )
 
-// NewClaim is a claim of this process: who runs it, and where.
+// NewClaim returns a claim that identifies this process, its user and its machine.
 func NewClaim(run, reason string) Claim {
-	name, machine := "somebody", "somewhere"
+	name, machine := "unknown", "unknown"
 	if u, err := user.Current(); err == nil {
 		name = u.Username
 	}
 	if h, err := os.Hostname(); err == nil {
 		machine = h
 	}
-	return Claim{Run: run, Owner: name + "@" + machine, PID: os.Getpid(), Reason: reason, Process: process("/proc", os.Getpid())}
+	return Claim{Run: run, Owner: name + "@" + machine, PID: os.Getpid(), Reason: reason, Process: processID("/proc", os.Getpid())}
 }
 
-// process names a process so that no other one on any machine has that name: the
-// machine's boot, its namespace of process IDs, the ID, and when it was started. It
-// is empty where the system does not tell.
-func process(proc string, pid int) string {
+// processID returns a globally unique ID of a process: boot ID, PID namespace, PID and start time. It returns "" if /proc does not
+// provide them.
+func processID(proc string, pid int) string {
 	boot, err := os.ReadFile(proc + "/sys/kernel/random/boot_id")
 	if err != nil {
 		return ""
@@ -40,15 +39,13 @@ func process(proc string, pid int) string {
 	return fmt.Sprintf("%s/%s/%d/%s", strings.TrimSpace(string(boot)), space, pid, started)
 }
 
-// startedAt is when a process was started, in ticks since boot; empty when there
-// is none of that ID, when only what is left of an ended one is there, or when it is
-// not ours to know.
+// startedAt returns a process's start time in ticks since boot, or "" if the process does not exist, is a zombie or is hidden.
 func startedAt(proc string, pid int) string {
 	stat, err := os.ReadFile(fmt.Sprintf("%s/%d/stat", proc, pid))
 	if err != nil {
 		return ""
 	}
-	end := strings.LastIndex(string(stat), ") ") // its name may hold anything, but it ends there
+	end := strings.LastIndex(string(stat), ") ") // the command name may itself contain ") "
 	if end < 0 {
 		return ""
 	}
@@ -59,16 +56,16 @@ func startedAt(proc string, pid int) string {
 	return fields[19]
 }
 
-// Dead reports whether a claim's process was one of this machine, and has ended:
-// nobody has to wait for its lease.
+// Dead reports whether the claim's process ran on this machine and has exited. There is then no need to wait for the claim to
+// expire.
 func (c Claim) Dead() bool {
 	const proc = "/proc"
-	own := strings.Split(process(proc, os.Getpid()), "/")
+	own := strings.Split(processID(proc, os.Getpid()), "/")
 	its := strings.Split(c.Process, "/")
 	if len(own) != 4 || len(its) != 4 || own[0] != its[0] || own[1] != its[1] || c.PID <= 0 {
-		return false // of another machine, or it cannot be told
+		return false // another machine, or unknown
 	}
-	// Where others' processes are hidden, they cannot be read, but they are there.
+	// Signal 0 also finds processes that /proc hides (hidepid).
 	if err := syscall.Kill(c.PID, 0); errors.Is(err, syscall.ESRCH) {
 		return true
 	}

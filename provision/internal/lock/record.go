@@ -12,44 +12,39 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// Dir is where a master keeps claims. Their names end in a way that makes the
-// probe bring their text along.
+// Dir is where a master stores claims. Their names end in .drover, so the host probe returns their content.
 const Dir = "/var/lib/drover/lock"
 
-// EpochDir is where a host keeps the highest epoch of the lock under which anything was
-// changed there, as the name of an empty file.
+// EpochDir is where a host stores the highest epoch that has changed it, as the name of an empty file.
 const EpochDir = "/var/lib/drover/epoch"
 
-// Claim is who wants or holds the lock, and why. Nothing of it is secret.
+// Claim identifies a run that requests or holds the lock. It contains no secrets.
 type Claim struct {
-	Run    string // of the drover that made it
+	Run    string // the run's ID
 	Owner  string // user@host
 	PID    int
 	Reason string // the command
 	Since  time.Time
-	// Inventory is a digest of the run's inventory, as sha256:…; empty in claims of
-	// those that recorded none.
+	// Inventory is the digest of the run's inventory, as sha256:…. It may be empty.
 	Inventory string
-	// Process tells the owner's process from all others on its machine; empty where
-	// that cannot be told.
+	// Process uniquely identifies the owner's process. It is empty if unknown.
 	Process string
 }
 
-// Entry is a claim as one master has it.
+// Entry is a claim as stored on one master.
 type Entry struct {
 	Epoch uint64
 	Claim
 	Released bool
-	// Left is how long the lease is good, and Age how long ago it was granted, by the
-	// master's clock.
+	// Left is the time until the claim expires and Age the time since it was granted, by the master's clock.
 	Left, Age time.Duration
 }
 
-// Free reports whether it stands in nobody's way.
+// Free reports whether the claim has expired or was released.
 func (e Entry) Free() bool { return e.Left <= 0 }
 
-// line is text as one line that is not too long.
-func line(s string) string {
+// singleLine replaces control characters and truncates s to 200 characters.
+func singleLine(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return ' '
@@ -62,17 +57,17 @@ func line(s string) string {
 	return s
 }
 
-// text is a claim as it is written.
+// text returns the content of the claim's file.
 func (c Claim) text() string {
 	text := fmt.Sprintf("run=%s\nowner=%s\npid=%d\nprocess=%s\nsince=%s\nreason=%s",
-		line(c.Run), line(c.Owner), c.PID, line(c.Process), c.Since.UTC().Format(time.RFC3339), line(c.Reason))
+		singleLine(c.Run), singleLine(c.Owner), c.PID, singleLine(c.Process), c.Since.UTC().Format(time.RFC3339), singleLine(c.Reason))
 	if c.Inventory != "" {
-		text += "\ninventory=" + line(c.Inventory)
+		text += "\ninventory=" + singleLine(c.Inventory)
 	}
 	return text
 }
 
-// Parse reads a claim's file. How long it is good only its master can tell.
+// Parse parses a claim file. It does not set Left and Age, which only the master can compute.
 func Parse(name, text string) (Entry, bool) {
 	epoch, err := strconv.ParseUint(strings.TrimSuffix(path.Base(name), ".drover"), 10, 64)
 	if err != nil {
@@ -103,32 +98,32 @@ func Parse(name, text string) (Entry, bool) {
 	return e, true
 }
 
-// answer is what a master said: what became of the call, and all claims it has.
+// answer is the output of lock.sh: the result of the call and all claims on that master.
 type answer struct {
-	verdict string
+	result  string
 	entries []Entry
 }
 
-// The verdicts of the script.
+// The results of lock.sh.
 const (
-	granted = "granted"
-	busy    = "busy"   // another's claim is good
-	outrun  = "outrun" // there is a claim of a higher epoch
-	gone    = "gone"   // our claim is not there any more
+	granted    = "granted"
+	busy       = "busy"   // another run has a valid claim
+	superseded = "outrun" // there is a claim of a higher epoch
+	gone       = "gone"   // our claim is not there any more
 )
 
 const marker = "@@drover-lock@@ "
 
-// read reads an answer.
-func read(text string) (answer, error) {
+// parseAnswer parses the output of lock.sh.
+func parseAnswer(text string) (answer, error) {
 	out, err := host.ParseOutput(marker, text)
 	if err != nil {
 		return answer{}, err
 	}
 	if out.End == "" {
-		return answer{}, errors.New("its answer does not say what became of the call")
+		return answer{}, errors.New("the output has no result")
 	}
-	a := answer{verdict: out.End}
+	a := answer{result: out.End}
 	for _, s := range out.Sections {
 		if s.Name != "claim" {
 			continue
@@ -146,7 +141,7 @@ func read(text string) (answer, error) {
 	return a, nil
 }
 
-// highest is the claim of the highest epoch.
+// highest returns the claim with the highest epoch.
 func highest(entries []Entry) (top Entry) {
 	for _, e := range entries {
 		if e.Epoch >= top.Epoch {

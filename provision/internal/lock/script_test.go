@@ -15,7 +15,7 @@ import (
 // try calls the script once.
 func (m *master) try(t *testing.T, verb string, epoch uint64, run string) answer {
 	t.Helper()
-	a, err := fleetOf(m).filled().ask(context.Background(), m, call{verb: verb, epoch: epoch, claim: claimOf(run)})
+	a, err := fleetOf(m).withDefaults().ask(context.Background(), m, call{verb: verb, epoch: epoch, claim: claimOf(run)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,8 +24,8 @@ func (m *master) try(t *testing.T, verb string, epoch uint64, run string) answer
 
 func (m *master) expect(t *testing.T, want, verb string, epoch uint64, run string) {
 	t.Helper()
-	if a := m.try(t, verb, epoch, run); a.verdict != want {
-		t.Fatalf("%s %d by %s: %s, not %s: %+v", verb, epoch, run, a.verdict, want, a.entries)
+	if a := m.try(t, verb, epoch, run); a.result != want {
+		t.Fatalf("%s %d by %s: %s, not %s: %+v", verb, epoch, run, a.result, want, a.entries)
 	}
 }
 
@@ -46,7 +46,7 @@ func TestAClaimIsGoodForItsLease(t *testing.T) {
 		m.set(1100)
 		m.expect(t, busy, "take", 2, "b")
 		m.set(1112)
-		m.expect(t, outrun, "take", 1, "b") // an epoch is given once
+		m.expect(t, superseded, "take", 1, "b") // an epoch is given once
 		m.expect(t, granted, "take", 2, "b")
 		m.expect(t, gone, "renew", 1, "a")
 		if got := m.try(t, "show", 0, ""); len(got.entries) != 1 || got.entries[0].Run != "b" || got.entries[0].Left != 61*time.Second {
@@ -77,12 +77,12 @@ func TestWhatIsGivenBackIsFree(t *testing.T) {
 		m.expect(t, "withdrawn", "withdraw", 4, "b") // of another
 		m.expect(t, busy, "take", 5, "b")
 		m.expect(t, "withdrawn", "withdraw", 4, "a")
-		m.expect(t, outrun, "take", 4, "b")
+		m.expect(t, superseded, "take", 4, "b")
 		m.expect(t, granted, "take", 5, "b")
 		m.expect(t, "released", "release", 5, "b")
 		m.expect(t, gone, "renew", 5, "b")
-		m.expect(t, outrun, "take", 5, "a")
-		m.expect(t, outrun, "take", 4, "a")
+		m.expect(t, superseded, "take", 5, "a")
+		m.expect(t, superseded, "take", 4, "a")
 		m.expect(t, granted, "take", 6, "a")
 		got := m.try(t, "show", 0, "")
 		if len(got.entries) != 1 || got.entries[0].Epoch != 6 || got.entries[0].Owner != "a@admin" || got.entries[0].Reason != "drover apply" {
@@ -121,7 +121,7 @@ func TestAClaimThatCannotBeReadIsNotFree(t *testing.T) {
 		}
 		t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 		for _, verb := range []string{"take", "show"} {
-			a, err := fleetOf(m).filled().ask(t.Context(), m, call{verb: verb, epoch: 2, claim: claimOf("b")})
+			a, err := fleetOf(m).withDefaults().ask(t.Context(), m, call{verb: verb, epoch: 2, claim: claimOf("b")})
 			if err == nil || !strings.Contains(err.Error(), "Input/output error") {
 				t.Errorf("%s: %v, %+v", verb, err, a)
 			}
@@ -151,7 +151,7 @@ func TestTextsStayOneLineEach(t *testing.T) {
 		c := claimOf("a")
 		c.Reason = "x\nreleased=1\n" + strings.Repeat("ü", 300) + "$(reboot) 'q' `id`"
 		c.Owner = "o=p=@q="
-		a, err := fleetOf(m).filled().ask(context.Background(), m, call{verb: "take", epoch: 1, claim: c})
+		a, err := fleetOf(m).withDefaults().ask(context.Background(), m, call{verb: "take", epoch: 1, claim: c})
 		if err != nil || len(a.entries) != 1 {
 			t.Fatalf("%+v, %v", a, err)
 		}
@@ -172,9 +172,9 @@ func TestOneOfManyAtOnce(t *testing.T) {
 				// Each has a way of its own to the same files.
 				way := &master{name: m.name, shell: m.shell, dir: m.dir, proc: t.TempDir(), boot: m.boot, clock: m.clock}
 				wg.Go(func() {
-					a, err := fleetOf(way).filled().ask(context.Background(), way,
+					a, err := fleetOf(way).withDefaults().ask(context.Background(), way,
 						call{verb: "take", epoch: uint64(10*round + 1 + i%3), claim: claimOf(fmt.Sprint(round, i))})
-					verdicts[i] = a.verdict
+					verdicts[i] = a.result
 					if err != nil {
 						t.Error(err)
 					}
@@ -219,8 +219,8 @@ func TestAMasterForgetsNoEpoch(t *testing.T) {
 		m.expect(t, "released", "release", 7, "a")
 		m.expect(t, granted, "take", 8, "b")
 		m.expect(t, "withdrawn", "withdraw", 8, "b")
-		m.expect(t, outrun, "take", 1, "c")
-		m.expect(t, outrun, "take", 8, "c")
+		m.expect(t, superseded, "take", 1, "c")
+		m.expect(t, superseded, "take", 8, "c")
 		m.expect(t, granted, "take", 9, "c")
 	})
 }
@@ -250,7 +250,7 @@ func TestALaterClaimIsNotClearedAway(t *testing.T) {
 		if _, err := os.Stat(m.dir + "/6.drover"); err != nil {
 			t.Error(err)
 		}
-		m.expect(t, outrun, "renew", 5, "a")
+		m.expect(t, superseded, "renew", 5, "a")
 	})
 }
 

@@ -7,16 +7,16 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// caEnds tells of authorities that end: nothing renews them, and all that they
-// signed ends with them.
-func caEnds(r round) diag.Problems {
+// caExpiry reports CAs that are about to expire. They are not renewed automatically, and all certificates that they signed become
+// invalid with them.
+func caExpiry(r checkInput) diag.Problems {
 	var all diag.Problems
 	for _, h := range r.Cluster.Hosts() {
 		for _, ca := range r.Authorities[h.Name] {
 			for _, p := range pki.Lifetime(ca, r.Now) {
 				p.Host, p.At = h.Name, h.Where.Block.Ptr()
 				p.Summary, p.Detail = p.Summary+". "+p.Detail, ""
-				p.Measured, p.Wanted = ca.NotAfter.UTC().Format(time.DateOnly), "an end that is far away"
+				p.Measured, p.Wanted = ca.NotAfter.UTC().Format(time.DateOnly), "a later expiry date"
 				all = append(all, p)
 			}
 		}

@@ -10,46 +10,44 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
-// Inputs are what is judged.
+// Inputs holds the data that the checks evaluate.
 type Inputs struct {
 	Cluster *inventory.Cluster
-	// Facts are those of the hosts that are judged.
+	// Facts holds the facts of the hosts to check.
 	Facts map[string]survey.Facts
-	// Others are hosts that are not judged, but may have what must be a host's own.
+	// Others identifies the hosts that are not checked, so that duplicates of them are found.
 	Others map[string]Identity
-	// Reach is what became of the hosts' links.
+	// Reach holds the results of the connectivity tests.
 	Reach Reach
-	// Puppet is what the Puppet agents of the judged hosts manage, where there are any.
+	// Puppet holds the conflicts of each checked host that has a Puppet agent.
 	Puppet map[string]Puppet
-	// Authorities are those of the cluster, as hosts hold them.
+	// Authorities holds the cluster's CAs, by the host that stores them.
 	Authorities map[string][]pki.Description
 	Now         time.Time
 }
 
-// Identity is what tells a host from all others.
+// Identity holds the values that must be unique to a host.
 type Identity struct{ Hostname, MachineID string }
 
-// subject is one host with the facts of it.
+// subject is a host to check, with its facts.
 type subject struct {
 	inventory.Host
 	facts survey.Facts
 }
 
-// member says that the host is part of a cluster of drover's: what it needed to
-// become that it has had.
+// member reports whether the host has already joined a cluster managed by drover.
 func (s subject) member() bool { return s.facts.Drove.Member }
 
-// round is what checks work from: the hosts in the inventory's order.
-type round struct {
+// checkInput is the input of a check, with the hosts in inventory order.
+type checkInput struct {
 	Inputs
 	hosts []subject
 }
 
-// checks are all there are, in the order in which they are told. Their IDs are
-// inventory.PreflightChecks.
+// checks lists all checks in reporting order. Their IDs match inventory.PreflightChecks.
 var checks = []struct {
 	id  string
-	run func(r round) diag.Problems
+	run func(r checkInput) diag.Problems
 }{
 	{"os-unproven", each(osUnproven)},
 	{"systemd-missing", each(systemdMissing)},
@@ -83,15 +81,15 @@ var checks = []struct {
 	{"foreign-kubernetes", each(foreignKubernetes)},
 	{"foreign-cni", each(foreignCNI)},
 	{"puppet-managed", puppetManaged},
-	{"ca-ends", caEnds},
+	{"ca-ends", caExpiry},
 }
 
-// each makes a check of all hosts of one that judges a host by itself.
-func each(judge func(c *inventory.Cluster, s subject) diag.Problems) func(round) diag.Problems {
-	return func(r round) diag.Problems {
+// each turns a check of one host into a check of all hosts.
+func each(check func(c *inventory.Cluster, s subject) diag.Problems) func(checkInput) diag.Problems {
+	return func(r checkInput) diag.Problems {
 		var all diag.Problems
 		for _, s := range r.hosts {
-			for _, p := range judge(r.Cluster, s) {
+			for _, p := range check(r.Cluster, s) {
 				p.Host = s.Name
 				all = append(all, p)
 			}
@@ -100,18 +98,17 @@ func each(judge func(c *inventory.Cluster, s subject) diag.Problems) func(round)
 	}
 }
 
-// Check judges. What fails comes first, what is waived last; the rest of the order
-// is that of the checks, and of the inventory's hosts.
-func Check(in Inputs) diag.Problems { return judge(in, func(string) bool { return true }) }
+// Check runs all checks. It returns errors first, then warnings, then waived problems, each ordered by check and host.
+func Check(in Inputs) diag.Problems { return runChecks(in, func(string) bool { return true }) }
 
-// CheckPuppet judges what Puppet manages, and nothing else.
+// CheckPuppet runs only the puppet-managed check.
 func CheckPuppet(in Inputs) diag.Problems {
-	return judge(in, func(id string) bool { return id == "puppet-managed" })
+	return runChecks(in, func(id string) bool { return id == "puppet-managed" })
 }
 
-// judge has those checks judge of which that is asked.
-func judge(in Inputs, asked func(id string) bool) diag.Problems {
-	r := round{Inputs: in}
+// runChecks runs the selected checks.
+func runChecks(in Inputs, selected func(id string) bool) diag.Problems {
+	r := checkInput{Inputs: in}
 	for _, h := range in.Cluster.Hosts() {
 		if f, ok := in.Facts[h.Name]; ok {
 			r.hosts = append(r.hosts, subject{h, f})
@@ -119,20 +116,20 @@ func judge(in Inputs, asked func(id string) bool) diag.Problems {
 	}
 	var all diag.Problems
 	for _, c := range checks {
-		if !asked(c.id) {
+		if !selected(c.id) {
 			continue
 		}
 		for _, p := range c.run(r) {
 			p.Code = c.id
-			all = append(all, r.settled(p))
+			all = append(all, r.annotate(p))
 		}
 	}
 	slices.SortStableFunc(all, func(a, b diag.Problem) int { return rank(a) - rank(b) })
 	return all
 }
 
-// settled is a problem with its place, and with the inventory's reason to accept it.
-func (r round) settled(p diag.Problem) diag.Problem {
+// annotate adds the position in the inventory and any waiver to a problem.
+func (r checkInput) annotate(p diag.Problem) diag.Problem {
 	if w, ok := r.Cluster.Preflight.Waiver(p.Code, p.Host); ok {
 		p.Waived, p.At = w.Reason, w.Where.At("name").Ptr()
 	}

@@ -66,7 +66,7 @@ func well() *world {
 		for _, p := range ospackage.Of(w.c) {
 			f.Commands[p.Command] = true
 		}
-		for _, room := range rooms {
+		for _, room := range requiredSpace {
 			f.Disks = append(f.Disks, survey.Disk{Path: room.path, Mount: room.path, Source: "/dev" + room.path, Size: 100 * gib, Free: room.warn, Inodes: 1e6, InodesFree: inodesWarn})
 		}
 		w.f[h.Name] = f
@@ -224,7 +224,7 @@ func TestAClusterThatRuns(t *testing.T) {
 		w.member(h.Name)
 		w.authority(h.Name, "kubernetes", 3650)
 		w.on(h.Name, func(f *survey.Facts) {
-			f.Left = survey.Left{Kubernetes: []string{"admin.conf", "pki"}, CNI: []string{calicosCNI}, EtcdData: true}
+			f.Left = survey.Left{Kubernetes: []string{"admin.conf", "pki"}, CNI: []string{calicoCNIConfig}, EtcdData: true}
 			f.Interfaces = append(f.Interfaces, survey.Interface{Name: "cali12", MTU: 1500, MAC: "ee:ee:ee:ee:ee:ee", Addresses: []netip.Prefix{netip.MustParsePrefix("10.100.1.1/32")}})
 			f.Routes = append(f.Routes,
 				survey.Route{To: netip.MustParsePrefix("10.100.1.5/32"), Interface: "cali12"},

@@ -15,13 +15,12 @@ const (
 	gib = int64(1) << 30
 )
 
-// rooms are what directories must have free before a host becomes a node: fail is
-// what the bootstrap itself takes, warn what a cluster in use grows to soon. Those
-// that share a file system share its room. The figures are drover's own: a set of
-// binaries is 0.8 GiB, etcd's quota 8 GiB.
-var rooms = []struct {
+// requiredSpace lists the free space that directories need before a host joins. fail is what the bootstrap uses, and warn what a running
+// cluster soon needs. Directories on the same file system add up. The figures are estimates: a set of binaries is 0.8 GiB, and
+// etcd's quota is 8 GiB.
+var requiredSpace = []struct {
 	path       string
-	master     bool // of masters alone
+	master     bool // applies to masters only
 	fail, warn int64
 }{
 	{"/", false, 200 * mib, 1 * gib},
@@ -32,30 +31,30 @@ var rooms = []struct {
 	{"/var/lib/containerd", false, 3 * gib, 15 * gib},
 }
 
-// fullBelow is what no host must fall below: nothing can be written any more.
+// fullBelow is the free space below which a file system counts as full, even on a host that has joined.
 const fullBelow = 64 * mib
 
-// Inodes: an unpacked image has ten thousand files and more.
+// Thresholds for free inodes. An unpacked image has ten thousand files or more.
 const (
 	inodesFail = 20_000
 	inodesWarn = 100_000
 )
 
-// volume is a file system, with what is in it of the directories that matter.
+// volume is a file system with the checked directories on it and the sum of their requirements.
 type volume struct {
 	survey.Disk
 	paths      []string
 	fail, warn int64
 }
 
-// volumes are the host's file systems. Two mounts of one device are one.
+// volumes returns the host's file systems. Mounts of the same device count as one.
 func (s subject) volumes() []volume {
 	var all []volume
-	for _, room := range rooms {
-		if room.master && s.Role != inventory.RoleMaster {
+	for _, need := range requiredSpace {
+		if need.master && s.Role != inventory.RoleMaster {
 			continue
 		}
-		i := slices.IndexFunc(s.facts.Disks, func(d survey.Disk) bool { return d.Path == room.path })
+		i := slices.IndexFunc(s.facts.Disks, func(d survey.Disk) bool { return d.Path == need.path })
 		if i < 0 {
 			continue
 		}
@@ -67,9 +66,9 @@ func (s subject) volumes() []volume {
 			j = len(all)
 			all = append(all, volume{Disk: d})
 		}
-		all[j].paths = append(all[j].paths, room.path)
-		all[j].fail += room.fail
-		all[j].warn += room.warn
+		all[j].paths = append(all[j].paths, need.path)
+		all[j].fail += need.fail
+		all[j].warn += need.warn
 	}
 	return all
 }
@@ -77,16 +76,16 @@ func (s subject) volumes() []volume {
 func diskFree(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	for _, v := range s.volumes() {
-		p := diag.Problem{Severity: diag.Warning, Measured: bytes(v.Free)}
+		p := diag.Problem{Severity: diag.Warning, Measured: formatBytes(v.Free)}
 		switch {
 		case v.Free < fullBelow:
-			p.Severity, p.Wanted = diag.Error, bytes(v.fail)
+			p.Severity, p.Wanted = diag.Error, formatBytes(v.fail)
 		case v.Free < v.fail && !s.member():
-			p.Severity, p.Wanted = diag.Error, bytes(v.fail)
-		case v.Free < v.fail: // a member has what the bootstrap takes
-			p.Wanted = bytes(v.fail)
+			p.Severity, p.Wanted = diag.Error, formatBytes(v.fail)
+		case v.Free < v.fail: // only a warning: the bootstrap is already done
+			p.Wanted = formatBytes(v.fail)
 		case v.Free < v.warn && !s.member():
-			p.Wanted = bytes(v.warn)
+			p.Wanted = formatBytes(v.warn)
 		default:
 			continue
 		}
@@ -102,7 +101,7 @@ func inodesFree(_ *inventory.Cluster, s subject) diag.Problems {
 	for _, v := range s.volumes() {
 		p := diag.Problem{Severity: diag.Warning, Measured: fmt.Sprint(v.InodesFree), Wanted: fmt.Sprint(inodesWarn)}
 		switch {
-		case v.Inodes == 0: // the file system makes them as they are needed
+		case v.Inodes == 0: // the file system allocates inodes dynamically
 			continue
 		case v.InodesFree < inodesFail && !s.member():
 			p.Severity, p.Wanted = diag.Error, fmt.Sprint(inodesFail)
@@ -113,7 +112,7 @@ func inodesFree(_ *inventory.Cluster, s subject) diag.Problems {
 			continue
 		}
 		p.Summary = fmt.Sprintf("%d inodes are free on the file system at %s; what goes into %s needs %s", v.InodesFree, v.Mount, strings.Join(v.paths, ", "), p.Wanted)
-		p.Fix = fmt.Sprintf("find what made so many files (`du -x --inodes %s | sort -n`), or make the file system anew with more inodes", v.Mount)
+		p.Fix = fmt.Sprintf("find what made so many files (`du -x --inodes %s | sort -n`), or recreate the file system with more inodes", v.Mount)
 		all = append(all, p)
 	}
 	return all

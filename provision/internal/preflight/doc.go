@@ -1,8 +1,5 @@
-// Package preflight judges what hosts are: what stands in the way of a cluster
-// on them, before anything is touched.
+// Package preflight checks whether hosts can run a cluster, before anything is changed.
 //
-// Each check is a function from the inventory and the hosts' facts to problems:
-// what was measured, what is wanted, why that matters, and what to do. Checks are
-// pure; the package imports nothing that could look or act. What could not be
-// looked at is never found to be wrong.
+// Each check is a pure function from the inventory and the hosts' facts to problems. A problem states what was measured, what is
+// required, why it matters and what to do. The package does no I/O. A fact that could not be gathered is never treated as absent.
 package preflight

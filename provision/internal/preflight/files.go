@@ -11,33 +11,33 @@ import (
 	"github.com/droverctl/drover/manifests"
 )
 
-// The files that the inventory's settings have components read.
+// This file checks that the files named in component settings exist on the hosts.
 
-// setting is one that names a file.
+// setting is a flag or configuration field whose value is a file path.
 type setting struct {
-	name, file, user string
-	at               inventory.Where
-	attr             string // of the block that the setting is in
+	name, file, component string
+	at                    inventory.Where
+	attr                  string // the inventory attribute that contains the setting
 }
 
-// reads reports whether a setting of that name, a flag's or a configuration's, says what is
-// read: those that end so do, and logs, directories and sockets are made by who uses them.
-func reads(name string) bool {
+// isInputFile reports, by its name, whether a setting refers to an input file. Components create their own logs, lock files and
+// sockets.
+func isInputFile(name string) bool {
 	name = strings.ToLower(name)
 	return !strings.HasSuffix(name, "log-file") && !strings.HasSuffix(name, "lock-file") && slices.ContainsFunc([]string{"file", "conf", "config", "provider-bin-dir"}, func(end string) bool { return strings.HasSuffix(name, end) })
 }
 
-// made reports whether drover itself makes a file.
-func made(file string) bool {
+// createdByDrover reports whether drover creates the file.
+func createdByDrover(file string) bool {
 	return strings.HasPrefix(file, manifests.PKIDir+"/") || strings.HasPrefix(file, manifests.KubeletDir+"/") ||
 		path.Dir(file) == path.Dir(manifests.PKIDir) && path.Ext(file) == ".conf"
 }
 
-// files are those that a host's components are to read by the inventory's settings.
+// files returns the settings that make a host's components read a file that drover does not create.
 func files(c *inventory.Cluster, h inventory.Host) []setting {
 	var all []setting
 	add := func(name string, value any, user, attr string, at inventory.Where) {
-		if file, ok := value.(string); ok && strings.HasPrefix(file, "/") && reads(name) && !made(file) && !strings.ContainsAny(file, " \t\n*?[") {
+		if file, ok := value.(string); ok && strings.HasPrefix(file, "/") && isInputFile(name) && !createdByDrover(file) && !strings.ContainsAny(file, " \t\n*?[") {
 			all = append(all, setting{name, file, user, at, attr})
 		}
 	}
@@ -67,11 +67,11 @@ func files(c *inventory.Cluster, h inventory.Host) []setting {
 		flags(c.ControllerManager.ExtraArgs, "the controller manager", c.ControllerManager.Where)
 		flags(c.Scheduler.ExtraArgs, "the scheduler", c.Scheduler.Where)
 	}
-	slices.SortFunc(all, func(a, b setting) int { return strings.Compare(a.user+a.name, b.user+b.name) })
+	slices.SortFunc(all, func(a, b setting) int { return strings.Compare(a.component+a.name, b.component+b.name) })
 	return all
 }
 
-// Files are those that hosts are to have by the inventory's settings.
+// Files returns the paths that the inventory's settings require on any host.
 func Files(c *inventory.Cluster) []string {
 	var all []string
 	for _, h := range c.Hosts() {
@@ -91,7 +91,7 @@ func fileMissing(c *inventory.Cluster, s subject) diag.Problems {
 		}
 		all = append(all, diag.Problem{
 			Measured: "no " + f.file, Wanted: f.file,
-			Summary: fmt.Sprintf("it has no %s, which %s is to read by the setting %s", f.file, f.user, f.name),
+			Summary: fmt.Sprintf("it has no %s, which %s is to read by the setting %s", f.file, f.component, f.name),
 			Fix:     "put the file there (Puppet can), or correct the setting",
 			At:      f.at.At(f.attr).Ptr(),
 		})

@@ -10,40 +10,36 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
-// Link is a connection that a host will make: to another, or to a BIG-IP.
+// Link is a TCP connection that a host needs to make to another host or a BIG-IP.
 type Link struct {
 	From, To string
 	At       netip.AddrPort
 	For      string // what listens there
-	// Required says that no cluster comes up without it.
+	// Required means that the cluster cannot start without it.
 	Required bool
 	Listener Listener
 }
 
-// Listener says who answers at the far end of a link. A refusal means that the network
-// is in the way only where somebody is known to listen.
+// Listener says what listens at a link's destination. A refused connection only proves a network problem if the port is known to
+// be open.
 type Listener string
 
-// Who listens.
+// The kinds of listener.
 const (
-	Listening    Listener = "somebody"
-	NotListening Listener = "nobody" // and somebody may be made to, for the time of a look
+	Listening    Listener = "listening"
+	NotListening Listener = "not listening" // a temporary listener may be started for the test
 	Unknown      Listener = "unknown"
-	Peer         Listener = "peer" // a BIG-IP, which may refuse until it is told of us
-	// Signed is a BIG-IP with a BGP password: from hosts that it has been told of it drops
-	// all that is not signed with it, as a firewall would.
+	Peer         Listener = "peer" // a BIG-IP, which may refuse hosts that are not its neighbors yet
+	// Signed is a BIG-IP with a BGP password. It silently drops unsigned packets from its neighbors, like a firewall.
 	Signed Listener = "signed"
 )
 
-// fullMesh is up to how many joining hosts each speaks BGP with each other before
-// the look: above it each is tried with the masters and its neighbours in the
-// inventory, since pairs grow with the square of the hosts.
+// fullMesh is the largest number of joining hosts for which all pairs are tested. Pairs grow quadratically, so above it a joining
+// node is paired only with masters, members and the adjacent hosts in the inventory.
 const fullMesh = 16
 
-// Links are the connections that hosts of which facts are known and that are no
-// members yet will make, and those that will be made to them; present are the hosts
-// that can be asked. Between members there is nothing to prove, and much to disturb:
-// a BGP speaker takes a second connection of its peer's for that one's restart.
+// Links returns the connections to test: those from and to joining hosts. present reports whether a host is reachable.
+// Connections between members are not tested, because a BGP speaker treats a second connection from its peer as a restart.
 func Links(c *inventory.Cluster, facts map[string]survey.Facts, present func(host string) bool) []Link {
 	l := links{c: c, facts: facts, joining: map[string]int{}}
 	for _, h := range c.Hosts() {
@@ -62,21 +58,21 @@ func Links(c *inventory.Cluster, facts map[string]survey.Facts, present func(hos
 	return l.out
 }
 
-// links collects them.
+// links builds the result of Links.
 type links struct {
 	c       *inventory.Cluster
 	facts   map[string]survey.Facts
-	hosts   []inventory.Host // that can be asked
-	joining map[string]int   // the place of each among those that do
+	hosts   []inventory.Host // the reachable hosts
+	joining map[string]int   // each joining host's index among the joining hosts
 	out     []Link
 }
 
-func (l *links) add(from, to inventory.Host, port uint16, what string, must bool) {
+func (l *links) add(from, to inventory.Host, port uint16, what string, required bool) {
 	if from.Name == to.Name || !l.joins(from) && !l.joins(to) {
 		return
 	}
 	at := netip.AddrPortFrom(to.Address, port)
-	l.out = append(l.out, Link{from.Name, to.Name, at, what, must, l.ear(to, at)})
+	l.out = append(l.out, Link{from.Name, to.Name, at, what, required, l.listenerAt(to, at)})
 }
 
 func (l *links) joins(h inventory.Host) bool {
@@ -84,25 +80,26 @@ func (l *links) joins(h inventory.Host) bool {
 	return ok
 }
 
-// ear tells who listens on a host. Where a component of a member's does not, or of a host's
-// on which an earlier run has started some, its port is left alone: systemd may be about to
-// start it, or the kubelet a pod. BIRD tries only once to listen, when it starts, and is
-// nobody's peer without that.
-func (l *links) ear(h inventory.Host, at netip.AddrPort) Listener {
+// listenerAt returns what listens on a host's port. A closed port on a member, or on a host where drover's units already run, is Unknown
+// and gets no temporary listener, because a component may be about to bind it. BIRD binds only once, at startup, and accepts no
+// sessions if that fails.
+func (l *links) listenerAt(h inventory.Host, at netip.AddrPort) Listener {
 	for _, have := range l.facts[h.Name].Listeners {
 		a := have.Address.Addr().Unmap()
-		if have.Address.Port() == at.Port() && (a == at.Addr() || a.IsUnspecified()) && !passing(have) {
+		if have.Address.Port() == at.Port() && (a == at.Addr() || a.IsUnspecified()) && !isTemporary(have) {
 			return Listening
 		}
 	}
-	if l.joins(h) && !slices.ContainsFunc(l.facts[h.Name].Units, atWork) {
+	if l.joins(h) && !slices.ContainsFunc(l.facts[h.Name].Units, isActiveDroverUnit) {
 		return NotListening
 	}
 	return Unknown
 }
 
-// atWork reports whether a unit is drover's and runs, or is about to.
-func atWork(u survey.Unit) bool { return u.Ours && u.Active != "inactive" && u.Active != "failed" }
+// isActiveDroverUnit reports whether a unit belongs to drover and is running or starting.
+func isActiveDroverUnit(u survey.Unit) bool {
+	return u.Ours && u.Active != "inactive" && u.Active != "failed"
+}
 
 func (l *links) controlPlane() {
 	for _, to := range l.hosts {
@@ -110,10 +107,10 @@ func (l *links) controlPlane() {
 		for _, from := range l.hosts {
 			if master && from.Role == inventory.RoleMaster {
 				l.add(from, to, manifests.EtcdPeerPort, "etcd, for its peers", true)
-				// Only drover itself asks an etcd through another master, when SSH to its own fails.
+				// Optional: only drover uses it, to reach etcd on a master whose SSH is down.
 				l.add(from, to, manifests.EtcdClientPort, "etcd, for its clients", false)
 			}
-			if master && l.c.API.Endpoint == "" { // else they go to the operator's endpoint
+			if master && l.c.API.Endpoint == "" { // otherwise hosts use the external endpoint
 				l.add(from, to, manifests.APIServerPort, "the API server", true)
 			}
 			if from.Role == inventory.RoleMaster {
@@ -123,8 +120,7 @@ func (l *links) controlPlane() {
 	}
 }
 
-// mesh is BGP between the hosts. Calico has the host with the greater address, as
-// text, connect to the other.
+// mesh adds the BGP links between hosts. In Calico, the host whose address sorts later as a string opens the connection.
 func (l *links) mesh() {
 	for i, a := range l.hosts {
 		for _, b := range l.hosts[:i] {
@@ -153,8 +149,7 @@ func (l *links) peers(a, b inventory.Host) bool {
 	return !joins || !both || apart == 1 || apart == len(l.joining)-1
 }
 
-// fanOut is who hands releases on to whom, which may be any to any. Where that does not
-// work another does it.
+// fanOut adds the links over which hosts share downloads. They are optional, because a host can use another source.
 func (l *links) fanOut() {
 	if !l.c.Artifacts.FanOut {
 		return
@@ -166,24 +161,24 @@ func (l *links) fanOut() {
 			others = []inventory.Host{hosts[(i+1)%len(hosts)], hosts[(i+len(hosts)-1)%len(hosts)]}
 		}
 		for _, to := range others {
-			l.add(from, to, uint16(l.c.Artifacts.FanOutPort), "releases that hosts hand on", false)
+			l.add(from, to, uint16(l.c.Artifacts.FanOutPort), "downloads shared between hosts", false)
 		}
 	}
 }
 
-// bigIPs are the sessions with them. One that is managed by hand may be made ready
-// while apply waits for it.
+// bigIPs adds the BGP links to the BIG-IPs. They are optional for a manually managed BIG-IP, which may be configured while apply
+// waits.
 func (l *links) bigIPs() {
 	for _, b := range l.c.BigIPs {
-		ear := Peer
+		kind := Peer
 		if b.Password.IsSet() {
-			ear = Signed
+			kind = Signed
 		}
 		for _, h := range l.hosts {
 			if l.joins(h) {
 				l.out = append(l.out, Link{
 					From: h.Name, To: b.Name, At: netip.AddrPortFrom(b.PeerAddress, bgp.Port), For: "BGP",
-					Required: b.Manage == inventory.ManageSSH, Listener: ear,
+					Required: b.Manage == inventory.ManageSSH, Listener: kind,
 				})
 			}
 		}

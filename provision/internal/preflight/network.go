@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
-// What a host's network is.
+// This file checks a host's addresses, routes and DNS.
 
 func addressAbsent(_ *inventory.Cluster, s subject) diag.Problems {
 	if _, ok := s.ownInterface(); ok || !s.facts.NetworkSeen {
@@ -21,7 +21,7 @@ func addressAbsent(_ *inventory.Cluster, s subject) diag.Problems {
 	var has []string
 	for _, i := range s.facts.Interfaces {
 		for _, a := range i.Addresses {
-			if a.Addr().Is4() && !a.Addr().IsLoopback() && !calicos(i.Name) {
+			if a.Addr().Is4() && !a.Addr().IsLoopback() && !isCalicoInterface(i.Name) {
 				has = append(has, fmt.Sprintf("%s on %s", a.Addr(), i.Name))
 			}
 		}
@@ -38,9 +38,8 @@ func addressAbsent(_ *inventory.Cluster, s subject) diag.Problems {
 	}}
 }
 
-// mtuDiffers compares the interfaces that hosts reach each other by with what most
-// of them have.
-func mtuDiffers(r round) diag.Problems {
+// mtuDiffers reports hosts whose cluster interface does not have the most common MTU.
+func mtuDiffers(r checkInput) diag.Problems {
 	by := map[int]int{}
 	for _, s := range r.hosts {
 		if i, ok := s.ownInterface(); ok {
@@ -50,7 +49,7 @@ func mtuDiffers(r round) diag.Problems {
 	if len(by) < 2 {
 		return nil
 	}
-	// The smaller of two that are as common: it is the one that works.
+	// On a tie the smaller MTU wins, because it works for all hosts.
 	most := slices.MaxFunc(slices.Sorted(maps.Keys(by)), func(a, b int) int { return by[a] - by[b] })
 	var all diag.Problems
 	for _, s := range r.hosts {
@@ -60,7 +59,7 @@ func mtuDiffers(r round) diag.Problems {
 		}
 		all = append(all, diag.Problem{
 			Host: s.Name, Severity: diag.Warning, Measured: fmt.Sprint(i.MTU), Wanted: fmt.Sprint(most),
-			Summary: fmt.Sprintf("its interface %s has an MTU of %d, where most hosts have %d: large packets between them are lost where nobody may say so", i.Name, i.MTU, most),
+			Summary: fmt.Sprintf("its interface %s has an MTU of %d, where most hosts have %d: large packets between them may be dropped silently", i.Name, i.MTU, most),
 			Fix:     fmt.Sprintf("give the interface an MTU of %d there, if the network carries it", most),
 			At:      s.Where.At("address").Ptr(),
 		})
@@ -68,9 +67,8 @@ func mtuDiffers(r round) diag.Problems {
 	return all
 }
 
-// networkOverlap tells of networks that the host has and that are to be the pods'
-// or the services': either would hide the other. A wider route through a gateway
-// hides nothing, as the default route does not.
+// networkOverlap reports host networks that overlap the pod or service CIDR. A less specific route through a gateway, such as the
+// default route, is harmless.
 func networkOverlap(c *inventory.Cluster, s subject) diag.Problems {
 	type network struct {
 		prefix netip.Prefix
@@ -80,13 +78,13 @@ func networkOverlap(c *inventory.Cluster, s subject) diag.Problems {
 	var networks []network
 	for _, i := range s.facts.Interfaces {
 		for _, a := range i.Addresses {
-			if !calicos(i.Name) && a.Addr().Is4() && !a.Addr().IsLoopback() {
+			if !isCalicoInterface(i.Name) && a.Addr().Is4() && !a.Addr().IsLoopback() {
 				networks = append(networks, network{a.Masked(), "on " + i.Name, true})
 			}
 		}
 	}
 	for _, t := range s.facts.Routes {
-		if !calicosRoute(t) && t.To.Bits() > 0 && t.Proto != "kernel" { // the kernel's are the interfaces'
+		if !isCalicoRoute(t) && t.To.Bits() > 0 && t.Proto != "kernel" { // kernel routes duplicate the interfaces' networks
 			networks = append(networks, network{t.To, routed(t), t.Via == ""})
 		}
 	}
@@ -120,11 +118,11 @@ func routed(t survey.Route) string {
 	return "a route"
 }
 
-// calicos tells an interface that Calico has made for a pod.
-func calicos(name string) bool { return strings.HasPrefix(name, "cali") }
+// isCalicoInterface reports whether Calico created the interface for a pod.
+func isCalicoInterface(name string) bool { return strings.HasPrefix(name, "cali") }
 
-// calicosRoute tells a route that Calico has made: BIRD's to blocks, Felix's to pods.
-func calicosRoute(t survey.Route) bool { return t.Proto == "bird" || calicos(t.Interface) }
+// isCalicoRoute reports whether Calico created the route: BIRD for an address block, or Felix for a pod.
+func isCalicoRoute(t survey.Route) bool { return t.Proto == "bird" || isCalicoInterface(t.Interface) }
 
 func dnsBroken(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
@@ -161,7 +159,7 @@ func dnsBroken(_ *inventory.Cluster, s subject) diag.Problems {
 	return all
 }
 
-// Names are those that the cluster's hosts have to look up.
+// Names returns the DNS names that the hosts must be able to resolve.
 func Names(c *inventory.Cluster) []string {
 	var names []string
 	add := func(host string) {

@@ -7,20 +7,19 @@ import (
 	"github.com/droverctl/drover/provision/internal/catalog"
 )
 
-// Puppet is what one host's agent manages, as far as it stands in the way.
+// Puppet holds the conflicts between a host's Puppet agent and drover.
 type Puppet struct {
 	Conflicts []catalog.Conflict
-	// From is what tells of them, as catalog.Managed has it.
+	// From is the source of the information; see catalog.Managed.
 	From string
-	// Why says why no more is known; empty when all is.
+	// Why explains why the information is incomplete. It is empty otherwise.
 	Why string
-	// Err is why it could not be looked at.
+	// Err is set if the agent could not be probed.
 	Err error
 }
 
-// puppetManaged tells of what Puppet manages and drover is about to write: the two would
-// take turns, with every run of either.
-func puppetManaged(r round) diag.Problems {
+// puppetManaged reports resources that both Puppet and drover manage. Each would undo the other's changes on every run.
+func puppetManaged(r checkInput) diag.Problems {
 	var all diag.Problems
 	for _, s := range r.hosts {
 		p, there := r.Puppet[s.Name]
@@ -35,29 +34,29 @@ func puppetManaged(r round) diag.Problems {
 	return all
 }
 
-const managedByNobodyElse = "what drover writes is managed by drover alone"
+const managedByDroverOnly = "what drover writes is managed by drover alone"
 
 func (p Puppet) problems() diag.Problems {
 	switch {
 	case p.Err != nil:
 		return diag.Problems{{
-			Measured: "not known", Wanted: managedByNobodyElse,
-			Summary: fmt.Sprintf("what Puppet manages there could not be looked at: %v", p.Err),
+			Measured: "not known", Wanted: managedByDroverOnly,
+			Summary: fmt.Sprintf("cannot determine what Puppet manages there: %v", p.Err),
 			Fix:     "see that `puppet config print` works there as root",
 		}}
 	case p.From == "" && p.Why == "": // the agent has never run, and manages nothing
 		return nil
 	case p.From == "":
 		return diag.Problems{{
-			Severity: diag.Warning, Measured: "not known", Wanted: managedByNobodyElse,
+			Severity: diag.Warning, Measured: "not known", Wanted: managedByDroverOnly,
 			Summary: "what Puppet manages there is not known: " + p.Why,
-			Fix:     "have the agent make it anew: `puppet agent -t` there",
+			Fix:     "run `puppet agent -t` there to regenerate it",
 		}}
 	}
 	var out diag.Problems
 	for _, group := range grouped(p.Conflicts) {
 		c := group[0]
-		problem := diag.Problem{Measured: c.Resource.String() + " at " + c.Place(), Wanted: managedByNobodyElse}
+		problem := diag.Problem{Measured: c.Resource.String() + " at " + c.Place(), Wanted: managedByDroverOnly}
 		if c.Bearable {
 			problem.Severity = diag.Warning
 		}
@@ -75,7 +74,7 @@ func (p Puppet) problems() diag.Problems {
 	return out
 }
 
-// grouped are conflicts by the resource that they are with.
+// grouped groups conflicts by Puppet resource and reason.
 func grouped(all []catalog.Conflict) [][]catalog.Conflict {
 	var groups [][]catalog.Conflict
 	index := map[string]int{}

@@ -11,12 +11,12 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// Whether hosts reach each other.
+// This file evaluates the connectivity tests.
 
-// Outcome is how an attempt at a link ended.
+// Outcome is the result of a connection attempt.
 type Outcome string
 
-// The outcomes of an attempt. Any other is what the host's own system said.
+// The common outcomes. Any other value is an error message from the host.
 const (
 	Connected Outcome = "connected"
 	Refused   Outcome = "connection refused"
@@ -24,26 +24,24 @@ const (
 	NoRoute   Outcome = "no route to host"
 )
 
-// Attempt is a link that was tried.
+// Attempt is a tested link with its outcome.
 type Attempt struct {
 	Link
 	Outcome Outcome
 }
 
-// Reach is what became of the links.
+// Reach holds the results of the connectivity tests.
 type Reach struct {
 	Attempts []Attempt
-	// CannotConnect are hosts that could not be asked to connect, Deaf those where nothing
-	// could be made to listen; and why.
+	// CannotConnect and CannotListen map hosts to the reason why they could not open test connections or start a temporary listener.
 	CannotConnect, CannotListen map[string]string
-	// NoForwarding are hosts whose sshd forwards no connections.
+	// NoForwarding holds the hosts whose sshd forbids TCP forwarding.
 	NoForwarding map[string]bool
 }
 
-// portUnreachable tells of links that do not come about: of those to a port on a
-// host once, whoever they are from. Waivers go by that host, or by the one that does
-// not reach a BIG-IP.
-func portUnreachable(r round) diag.Problems {
+// portUnreachable reports failed links, once per destination port and outcome. For waivers, the problem belongs to the
+// destination host, or to the source host if the destination is a BIG-IP.
+func portUnreachable(r checkInput) diag.Problems {
 	type end struct {
 		host, bigIP string
 		at          netip.AddrPort
@@ -52,12 +50,12 @@ func portUnreachable(r round) diag.Problems {
 	from := map[end][]Attempt{}
 	var ends []end
 	for _, a := range r.Reach.Attempts {
-		far := a.Listener == Peer || a.Listener == Signed
-		if a.Outcome == Connected || far && a.Outcome == Refused {
+		toBigIP := a.Listener == Peer || a.Listener == Signed
+		if a.Outcome == Connected || toBigIP && a.Outcome == Refused {
 			continue
 		}
 		e := end{host: a.To, at: a.At, outcome: a.Outcome}
-		if far {
+		if toBigIP {
 			e.host, e.bigIP = a.From, a.To
 		}
 		if from[e] == nil {
@@ -68,26 +66,26 @@ func portUnreachable(r round) diag.Problems {
 	var all diag.Problems
 	for _, e := range ends {
 		if e.bigIP != "" {
-			all = append(all, farPort(from[e][0]))
+			all = append(all, bigIPProblem(from[e][0]))
 		} else {
-			all = append(all, hostPort(from[e]))
+			all = append(all, hostPortProblem(from[e]))
 		}
 	}
 	for _, s := range r.hosts {
 		if s.Role == inventory.RoleMaster && r.Reach.NoForwarding[s.Name] {
 			all = append(all, diag.Problem{
 				Host: s.Name, Measured: "AllowTcpForwarding no", Wanted: "AllowTcpForwarding local",
-				Summary: "its sshd forwards no connections, and drover reaches a master's API server and etcd by one",
+				Summary: "its sshd forbids TCP forwarding, which drover needs to reach a master's API server and etcd",
 				Fix:     "write `AllowTcpForwarding local` into its sshd_config, at least for the user that drover logs in as, and reload sshd",
 			})
 		}
 	}
-	all = append(all, blind(r.Reach.CannotConnect, "sshd's AllowTcpForwarding", "which ports it reaches on others could not be looked at")...)
-	return append(all, blind(r.Reach.CannotListen, "a port to listen on", "whether others reach its ports could not be looked at")...)
+	all = append(all, untested(r.Reach.CannotConnect, "sshd's AllowTcpForwarding", "its connections to other hosts could not be tested")...)
+	return append(all, untested(r.Reach.CannotListen, "a port to listen on", "connections to its ports could not be tested")...)
 }
 
-// hostPort is a port of a host's that these do not reach.
-func hostPort(from []Attempt) diag.Problem {
+// hostPortProblem returns the problem for failed attempts to reach one port of a host.
+func hostPortProblem(from []Attempt) diag.Problem {
 	a := from[0]
 	var names []string
 	for _, f := range from {
@@ -100,17 +98,17 @@ func hostPort(from []Attempt) diag.Problem {
 	}
 	if a.Outcome == Refused && a.Listener == Unknown {
 		p.Severity = diag.Warning
-		p.Summary += ", so nobody listens there, or a firewall rejects it"
+		p.Summary += ", so nothing listens there, or a firewall rejects it"
 	}
 	return p
 }
 
-// farPort is a BIG-IP that a host does not reach.
-func farPort(a Attempt) diag.Problem {
+// bigIPProblem returns the problem for a host that cannot reach a BIG-IP.
+func bigIPProblem(a Attempt) diag.Problem {
 	if a.Listener == Signed && a.Outcome == TimedOut {
 		return diag.Problem{
 			Host: a.From, Severity: diag.Warning, Measured: string(a.Outcome), Wanted: "an answer from " + a.At.String(),
-			Summary: fmt.Sprintf("whether it reaches %s for BGP, at %s, cannot be told: there is no answer, and a BIG-IP with a BGP password gives none to a neighbor's connection without it", a.To, a.At),
+			Summary: fmt.Sprintf("cannot test whether it reaches %s for BGP, at %s: there is no answer, but a BIG-IP with a BGP password ignores unsigned connections from its neighbors", a.To, a.At),
 			Fix:     fmt.Sprintf("nothing, if %s already has the neighbor %s (`imish -e 'show ip bgp summary'`). Else check peer_address, and the port lockdown of that self IP", a.To, a.From),
 		}
 	}
@@ -128,7 +126,7 @@ func severity(a Attempt) diag.Severity {
 	return diag.Warning
 }
 
-// cause is where to look for why a link does not come about.
+// cause suggests why a connection failed.
 func cause(a Attempt) string {
 	switch a.Outcome {
 	case TimedOut:
@@ -139,13 +137,13 @@ func cause(a Attempt) string {
 	return fmt.Sprintf("look at `ip route get %s` on %s, and for a firewall that rejects it", a.At.Addr(), a.From)
 }
 
-// mostListed is how many hosts are named at most.
-const mostListed = 5
+// maxListed is the maximum number of names in a message.
+const maxListed = 5
 
-func listed(names []string) string { return listing.Short(names, mostListed) }
+func listed(names []string) string { return listing.Short(names, maxListed) }
 
-// blind tells of hosts where it could not be looked.
-func blind(why map[string]string, wanted, text string) diag.Problems {
+// untested returns a warning for each host that could not be tested.
+func untested(why map[string]string, wanted, text string) diag.Problems {
 	var all diag.Problems
 	for _, name := range slices.Sorted(maps.Keys(why)) {
 		all = append(all, diag.Problem{

@@ -52,7 +52,7 @@ func reachRows() map[string]row {
 			},
 			want: []string{
 				"FAIL port-unreachable n2: it does not reach f5 for BGP, at 10.90.0.5:179: no route to host",
-				"WARN port-unreachable n1: whether it reaches f5 for BGP, at 10.90.0.5:179, cannot be told: there is no answer, and a BIG-IP with a BGP password gives none to a neighbor's connection without it",
+				"WARN port-unreachable n1: cannot test whether it reaches f5 for BGP, at 10.90.0.5:179: there is no answer, but a BIG-IP with a BGP password ignores unsigned connections from its neighbors",
 			},
 		},
 		"a BIG-IP that somebody is yet to make ready": {
@@ -67,7 +67,7 @@ func reachRows() map[string]row {
 				w.member("m1")
 				w.outcomes["n1 m1 6443"] = Refused
 			},
-			want: []string{"WARN port-unreachable m1: there is no connection to its port 6443 (the API server) from n1: connection refused, so nobody listens there, or a firewall rejects it"},
+			want: []string{"WARN port-unreachable m1: there is no connection to its port 6443 (the API server) from n1: connection refused, so nothing listens there, or a firewall rejects it"},
 		},
 		"a member's port that is served": {
 			change: func(w *world) {
@@ -80,13 +80,13 @@ func reachRows() map[string]row {
 		"hosts that could not be asked": {
 			change: func(w *world) { w.mute["n2"], w.deaf["n1"] = "sshd forbids it", "no systemd-socket-activate" },
 			want: []string{
-				"WARN port-unreachable n2: which ports it reaches on others could not be looked at: sshd forbids it",
-				"WARN port-unreachable n1: whether others reach its ports could not be looked at: no systemd-socket-activate",
+				"WARN port-unreachable n2: its connections to other hosts could not be tested: sshd forbids it",
+				"WARN port-unreachable n1: connections to its ports could not be tested: no systemd-socket-activate",
 			},
 		},
 		"a master whose sshd forwards nothing": {
 			change: func(w *world) { w.forbids = map[string]bool{"m1": true, "n1": true} },
-			want:   []string{"FAIL port-unreachable m1: its sshd forwards no connections, and drover reaches a master's API server and etcd by one"},
+			want:   []string{"FAIL port-unreachable m1: its sshd forbids TCP forwarding, which drover needs to reach a master's API server and etcd"},
 		},
 		"a host that nobody can have releases from": {
 			change: func(w *world) {
@@ -94,7 +94,7 @@ func reachRows() map[string]row {
 				w.f["m1"].Commands["curl"], w.f["n1"].Commands["curl"], w.f["n2"].Commands["curl"] = true, true, true
 				w.outcomes["m1 n1 10270"], w.outcomes["n2 n1 10270"] = TimedOut, TimedOut
 			},
-			want: []string{"WARN port-unreachable n1: there is no connection to its port 10270 (releases that hosts hand on) from m1, n2: no answer"},
+			want: []string{"WARN port-unreachable n1: there is no connection to its port 10270 (downloads shared between hosts) from m1, n2: no answer"},
 		},
 		"a run that was killed hands releases on for a moment yet": {
 			change: func(w *world) {
@@ -111,7 +111,7 @@ func reachRows() map[string]row {
 			},
 			want: []string{
 				"FAIL package-missing n2: it lacks the package curl (there is no command curl): hosts fetch releases from each other with it",
-				"FAIL port-taken n1: port 10270, for releases that hosts hand on, is taken: exporter (pid 0, exporter.service) listens on 0.0.0.0:10270",
+				"FAIL port-taken n1: port 10270, for downloads shared between hosts, is taken: exporter (pid 0, exporter.service) listens on 0.0.0.0:10270",
 			},
 		},
 		"another preflight listens": {

@@ -46,7 +46,7 @@ func rows(nginx survey.Listener) map[string]row {
 				w.p = map[string]Puppet{"n1": {Err: errors.New("no ruby")}, "n2": {Why: "the catalog has 99999999 bytes"}}
 			},
 			want: []string{
-				"FAIL puppet-managed n1: what Puppet manages there could not be looked at: no ruby",
+				"FAIL puppet-managed n1: cannot determine what Puppet manages there: no ruby",
 				"WARN puppet-managed n2: what Puppet manages there is not known: the catalog has 99999999 bytes",
 			},
 		},
@@ -56,7 +56,7 @@ func rows(nginx survey.Listener) map[string]row {
 			change: func(w *world) {
 				w.on("n1", func(f *survey.Facts) { f.OS = survey.OS{ID: "ubuntu", Version: "12", Name: "Ubuntu 12"} })
 			},
-			want: []string{"WARN os-unproven n1: it runs Ubuntu 12, on which no cluster was tried: its kernel, systemd and packages are others than those of Debian 12 and 13"},
+			want: []string{"WARN os-unproven n1: it runs Ubuntu 12, on which drover is untested: its kernel, systemd and packages differ from those of Debian 12 and 13"},
 		},
 		"another release, and none": {
 			change: func(w *world) {
@@ -64,8 +64,8 @@ func rows(nginx survey.Listener) map[string]row {
 				w.on("n2", func(f *survey.Facts) { f.OS = survey.OS{} })
 			},
 			want: []string{
-				"WARN os-unproven n1: it runs Debian 14, on which no cluster was tried: its kernel, systemd and packages are others than those of Debian 12 and 13",
-				"WARN os-unproven n2: it runs a system without /etc/os-release, on which no cluster was tried: its kernel, systemd and packages are others than those of Debian 12 and 13",
+				"WARN os-unproven n1: it runs Debian 14, on which drover is untested: its kernel, systemd and packages differ from those of Debian 12 and 13",
+				"WARN os-unproven n2: it runs a system without /etc/os-release, on which drover is untested: its kernel, systemd and packages differ from those of Debian 12 and 13",
 			},
 		},
 		"without systemd": {
@@ -229,7 +229,7 @@ func rows(nginx survey.Listener) map[string]row {
 					f.Interfaces = append(f.Interfaces, survey.Interface{Name: "docker0", MAC: "52:54:00:00:00:00", MTU: 1500})
 				})
 			},
-			want: []string{"FAIL mac-twice n1: its interface eth0 has the MAC address 52:54:00:00:00:00, which is also that of m1: a switch delivers what is for one to either"},
+			want: []string{"FAIL mac-twice n1: its interface eth0 has the MAC address 52:54:00:00:00:00, which is also that of m1: a switch may deliver packets to the wrong host"},
 		},
 		"host names": {
 			change: func(w *world) { w.on("n2", func(f *survey.Facts) { f.Hostname = "n1" }) },
@@ -253,7 +253,7 @@ func rows(nginx survey.Listener) map[string]row {
 		},
 		"MTUs": {
 			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.Interfaces[1].MTU = 9000 }) },
-			want:   []string{"WARN mtu-differs n1: its interface eth0 has an MTU of 9000, where most hosts have 1500: large packets between them are lost where nobody may say so"},
+			want:   []string{"WARN mtu-differs n1: its interface eth0 has an MTU of 9000, where most hosts have 1500: large packets between them may be dropped silently"},
 		},
 
 		"networks": {
@@ -404,7 +404,7 @@ func rows(nginx survey.Listener) map[string]row {
 		"what an interrupted run of drover's left": {
 			change: func(w *world) {
 				w.on("m1", func(f *survey.Facts) {
-					f.Left = survey.Left{Kubernetes: []string{"scheduler.conf"}, CNI: []string{calicosCNI}, EtcdData: true}
+					f.Left = survey.Left{Kubernetes: []string{"scheduler.conf"}, CNI: []string{calicoCNIConfig}, EtcdData: true}
 					f.Drove = survey.Drove{Began: true, Etcd: true}
 				})
 			},

@@ -12,16 +12,15 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
-// What a host's system is.
+// This file checks a host's operating system.
 
-// proven are the systems that the lab has shown drover to work on.
-var proven = []survey.OS{{ID: "debian", Version: "12"}, {ID: "debian", Version: "13"}}
+// testedSystems lists the operating systems that drover is tested on.
+var testedSystems = []survey.OS{{ID: "debian", Version: "12"}, {ID: "debian", Version: "13"}}
 
-// osUnproven tells what was not tried. A host is refused for what it cannot do, by the other
-// checks, and not for its name.
+// osUnproven warns about an untested operating system. Only missing capabilities, which the other checks find, are errors.
 func osUnproven(_ *inventory.Cluster, s subject) diag.Problems {
 	os := s.facts.OS
-	if slices.ContainsFunc(proven, func(p survey.OS) bool { return p.ID == os.ID && p.Version == os.Version }) {
+	if slices.ContainsFunc(testedSystems, func(p survey.OS) bool { return p.ID == os.ID && p.Version == os.Version }) {
 		return nil
 	}
 	name := os.Name
@@ -30,12 +29,12 @@ func osUnproven(_ *inventory.Cluster, s subject) diag.Problems {
 	}
 	return diag.Problems{{
 		Severity: diag.Warning, Measured: name, Wanted: "Debian 12 or 13",
-		Summary: fmt.Sprintf("it runs %s, on which no cluster was tried: its kernel, systemd and packages are others than those of Debian 12 and 13", name),
-		Fix:     "try it on a machine that may break, with a restart of it; then waive os-unproven with what came of it as the reason",
+		Summary: fmt.Sprintf("it runs %s, on which drover is untested: its kernel, systemd and packages differ from those of Debian 12 and 13", name),
+		Fix:     "test it on a spare machine, including a reboot; then waive os-unproven with the result as the reason",
 	}}
 }
 
-// systemdMissing: all that drover starts are units.
+// systemdMissing reports a host without a working systemd, which runs all components.
 func systemdMissing(_ *inventory.Cluster, s subject) diag.Problems {
 	there, asked := s.facts.Commands["systemctl"]
 	switch why := s.facts.SystemdSilent; {
@@ -55,8 +54,8 @@ func systemdMissing(_ *inventory.Cluster, s subject) diag.Problems {
 	return nil
 }
 
-// selinuxEnforcing: on Red Hat's systems its policy keeps haproxy from the API servers' ports,
-// and knows nothing of programs in /opt/drover.
+// selinuxEnforcing reports SELinux in enforcing mode. Red Hat's policy blocks haproxy from the API server's port and does not
+// cover programs in /opt/drover.
 func selinuxEnforcing(_ *inventory.Cluster, s subject) diag.Problems {
 	if !s.facts.SELinux {
 		return nil
@@ -79,7 +78,7 @@ func arch(_ *inventory.Cluster, s subject) diag.Problems {
 	}}
 }
 
-// features are what the kernel must have, and who needs it.
+// features lists the required kernel features and what uses them.
 var features = []struct{ name, user string }{
 	{survey.Overlay, "containerd keeps images in it"},
 	{survey.Conntrack, "kube-proxy and Calico translate addresses with it"},
@@ -120,14 +119,14 @@ func cgroupV1(_ *inventory.Cluster, s subject) diag.Problems {
 	}}
 }
 
-// The offset from which on etcd itself complains of its peers' clocks; and one with
-// which leases end before they began. The second figure is drover's own.
+// Thresholds for the clock offset. etcd warns about its peers from clockWarn on. clockFail is drover's estimate of when leases
+// expire prematurely.
 const (
 	clockWarn = time.Second
 	clockFail = 10 * time.Second
 )
 
-// clockOffset judges what is certain of the offset.
+// clockOffset checks the clock offset, minus the measurement error.
 func clockOffset(_ *inventory.Cluster, s subject) diag.Problems {
 	c := s.facts.Clock
 	certain := c.Offset.Abs() - c.Error
@@ -145,7 +144,7 @@ func clockOffset(_ *inventory.Cluster, s subject) diag.Problems {
 	p.Measured = fmt.Sprintf("%s ± %s", c.Offset.Round(time.Millisecond), c.Error.Round(time.Millisecond))
 	p.Summary = fmt.Sprintf("its clock is %s %s the one here (± %s): certificates made here would not be valid there, and etcd's leases would end at the wrong time",
 		c.Offset.Abs().Round(time.Millisecond), way, c.Error.Round(time.Millisecond))
-	p.Fix = "have it keep the time: `timedatectl set-ntp true`, or look why `chronyc tracking` or `timedatectl timesync-status` is not well; look at the clock here as well"
+	p.Fix = "enable time synchronization with `timedatectl set-ntp true`, or check `chronyc tracking` or `timedatectl timesync-status`; check the local clock too"
 	return diag.Problems{p}
 }
 
@@ -154,14 +153,14 @@ func swapOn(_ *inventory.Cluster, s subject) diag.Problems {
 		return nil
 	}
 	return diag.Problems{{
-		Measured: bytes(s.facts.Swap), Wanted: "none",
-		Summary: fmt.Sprintf("%s of swap are on, with which the kubelet refuses to start", bytes(s.facts.Swap)),
+		Measured: formatBytes(s.facts.Swap), Wanted: "none",
+		Summary: fmt.Sprintf("%s of swap are on, with which the kubelet refuses to start", formatBytes(s.facts.Swap)),
 		Fix:     "`swapoff -a`, and take it out of /etc/fstab; or say kubelet { config = { failSwapOn = false } }",
 		At:      s.Kubelet.Where.At("config").Ptr(),
 	}}
 }
 
-// packageMissing tells of packages that nobody will install.
+// packageMissing reports missing packages if drover is not allowed to install them.
 func packageMissing(c *inventory.Cluster, s subject) diag.Problems {
 	if c.Packages.Install {
 		return nil
@@ -198,7 +197,7 @@ func readOnly(_ *inventory.Cluster, s subject) diag.Problems {
 	}}
 }
 
-// sudoLogs: keys and passwords would lie in a log, for as long as that is kept.
+// sudoLogs reports sudo I/O logging, which would record keys and passwords.
 func sudoLogs(_ *inventory.Cluster, s subject) diag.Problems {
 	if why := s.facts.SudoSilent; why != "" {
 		return diag.Problems{{
@@ -220,8 +219,8 @@ func sudoLogs(_ *inventory.Cluster, s subject) diag.Problems {
 	}}
 }
 
-// bytes is a size as people say it.
-func bytes(n int64) string {
+// formatBytes formats a size with a binary unit.
+func formatBytes(n int64) string {
 	for _, u := range []struct {
 		name string
 		size int64

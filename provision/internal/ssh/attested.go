@@ -10,25 +10,23 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// Attestation is what another source than files says of a host's keys. It comes after
-// known_hosts and @cert-authority: it makes a host known that they do not know, and a
-// key that it contradicts is refused, whoever knows it.
+// Attestation lists a host's keys according to a source other than known_hosts, such as PuppetDB. It makes a host trusted that
+// known_hosts does not list. A key that contradicts it is rejected, even if known_hosts or a @cert-authority accepts that key.
 type Attestation struct {
-	By   string        // who says so: "PuppetDB's ssh fact of node-1.example.net"
-	Keys [][]byte      // as they go over the wire
-	Age  time.Duration // of what is said
-	Err  error         // why nothing is said: it could not be asked, or knows nothing that counts
+	By   string        // the source, such as "PuppetDB's ssh fact of node-1.example.net"
+	Keys [][]byte      // in SSH wire format
+	Age  time.Duration // time since the source recorded the keys
+	Err  error         // why there are no keys: the query failed, or found no usable record
 }
 
-// attested is an attestation whose keys were read.
+// attested is an Attestation with its keys parsed.
 type attested struct {
 	Attestation
 	keys []ssh.PublicKey
 }
 
-// readAttestation leaves out keys of kinds that are not known here: no host can show
-// them to us.
-func readAttestation(a Attestation) attested {
+// parseAttestation parses the keys. It skips unsupported key types, which cannot be negotiated anyway.
+func parseAttestation(a Attestation) attested {
 	out := attested{Attestation: a}
 	for _, blob := range a.Keys {
 		if k, err := ssh.ParsePublicKey(blob); err == nil {
@@ -36,7 +34,7 @@ func readAttestation(a Attestation) attested {
 		}
 	}
 	if out.Err == nil && out.keys == nil {
-		out.Err = errors.New(a.By + " tells no key")
+		out.Err = errors.New(a.By + " contains no key")
 	}
 	return out
 }
@@ -45,13 +43,13 @@ func (a attested) has(key ssh.PublicKey) bool {
 	return slices.ContainsFunc(a.keys, func(k ssh.PublicKey) bool { return sameKey(k, key) })
 }
 
-// contradicts reports whether the host has another key of that type, by what is said.
+// contradicts reports whether the attestation has a different key of the same type.
 func (a attested) contradicts(key ssh.PublicKey) bool {
 	return !a.has(key) && slices.ContainsFunc(a.keys, func(k ssh.PublicKey) bool { return k.Type() == key.Type() })
 }
 
-// silence is why nothing is said of a host, to be added to that nobody knows its key.
-func (a attested) silence() string {
+// missingNote explains why the attestation does not cover a host. It is appended to the error for an unknown host key.
+func (a attested) missingNote() string {
 	switch {
 	case a.By == "":
 		return ""
@@ -61,30 +59,30 @@ func (a attested) silence() string {
 	return fmt.Sprintf("; %s, of %s ago, has no key of that type", a.By, age(a.Age))
 }
 
-// agrees tells that a key which is not the known one is the one that is attested.
-func (a attested) agrees(key ssh.PublicKey) string {
+// matchNote returns a suffix for the error about a changed host key, if the new key is the attested one.
+func (a attested) matchNote(key ssh.PublicKey) string {
 	if !a.has(key) {
 		return ""
 	}
 	return fmt.Sprintf(", which is what %s says, of %s ago", a.By, age(a.Age))
 }
 
-// contradicted refuses a key that is another than the attested one, whoever knows it:
-// of two keys for one host, one is somebody else's, or was.
-func (t *trust) contradicted(key ssh.PublicKey) error {
+// checkAttestation returns an error if the key differs from the attested one. This applies to keys in known_hosts too: one of the two
+// keys is stale or belongs to another machine.
+func (t *hostKeyVerifier) checkAttestation(key ssh.PublicKey) error {
 	if !t.attested.contradicts(key) {
 		return nil
 	}
-	var said []string
+	var fingerprints []string
 	for _, k := range t.attested.keys {
-		said = append(said, k.Type()+" "+ssh.FingerprintSHA256(k))
+		fingerprints = append(fingerprints, k.Type()+" "+ssh.FingerprintSHA256(k))
 	}
 	return t.refuse(fmt.Errorf("its host key DIFFERS from %s, of %s ago: there it is %s, it shows %s %s",
-		t.attested.By, age(t.attested.Age), strings.Join(said, ", "), key.Type(), ssh.FingerprintSHA256(key)),
-		"if its keys were made anew, run its agent (`puppet agent -t` there), which tells the new ones, and then this again; if not, somebody may be listening in: stop here. A key that is pinned (ssh { host_key }) is not compared")
+		t.attested.By, age(t.attested.Age), strings.Join(fingerprints, ", "), key.Type(), ssh.FingerprintSHA256(key)),
+		"if its keys were regenerated, run `puppet agent -t` there to publish them, then try again; if not, this may be a man-in-the-middle attack: stop here. A pinned key (ssh { host_key }) is not compared")
 }
 
-// bareKey is a key without its certificate.
+// bareKey returns the key inside a certificate, or the key itself.
 func bareKey(key ssh.PublicKey) ssh.PublicKey {
 	if cert, ok := key.(*ssh.Certificate); ok {
 		return cert.Key

@@ -65,7 +65,7 @@ func TestAttestedHostKey(t *testing.T) {
 		"another one of two differs":    {two, shown.line(), "", attest(shown.public(), otherECDSA.PublicKey()), nil},
 		"not asked":                     {s, "", "", silent("it could not be asked"), []string{"not known", ours, "it could not be asked"}},
 		"not asked, known":              {s, shown.line(), "", silent("it could not be asked"), nil},
-		"no keys":                       {s, "", "", attest(), []string{"not known", "tells no key"}},
+		"no keys":                       {s, "", "", attest(), []string{"not known", "contains no key"}},
 		"revoked":                       {s, "", "revoked", attest(shown.public()), []string{"revoked"}},
 		"a certificate":                 {signed, "", "authority", attest(shown.public()), nil},
 		"a certificate, and differs":    {signed, "", "authority", attest(other.public()), differs},

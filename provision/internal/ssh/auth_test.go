@@ -78,7 +78,7 @@ func TestAgent(t *testing.T) {
 	target := targetOf(s)
 	o.AgentSocket = runAgent(t, other)
 	_, err := ssh.Dial(context.Background(), target, o)
-	wantAuthError(t, err, "root is not let in", xssh.FingerprintSHA256(other.public()), "ssh-agent holds 1 keys")
+	wantAuthError(t, err, "root could not authenticate", xssh.FingerprintSHA256(other.public()), "ssh-agent holds 1 keys")
 
 	o.AgentSocket = filepath.Join(t.TempDir(), "gone")
 	_, err = ssh.Dial(context.Background(), target, o)
@@ -132,7 +132,7 @@ func TestWrongUserKey(t *testing.T) {
 	target := targetOf(s)
 	target.IdentityFile = wrong.file(t)
 	_, err := ssh.Dial(context.Background(), target, bare(t))
-	e := wantAuthError(t, err, "root is not let in", xssh.FingerprintSHA256(wrong.public()), "no ssh-agent")
+	e := wantAuthError(t, err, "root could not authenticate", xssh.FingerprintSHA256(wrong.public()), "no ssh-agent")
 	wantWords(t, e.Fix, "root@127.0.0.1", "authorized_keys")
 	if len(h.Ops()) != 0 {
 		t.Error("something was run")
@@ -150,7 +150,7 @@ func TestIdentityFileMissing(t *testing.T) {
 	}
 	target.IdentityFile = writeFile(t, "key", "not a key")
 	_, err = ssh.Dial(context.Background(), target, bare(t))
-	wantAuthError(t, err, target.IdentityFile, "no private key")
+	wantAuthError(t, err, target.IdentityFile, "not a readable private key")
 }
 
 // Without a word about keys, ssh's default files are tried.

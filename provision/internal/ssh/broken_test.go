@@ -55,7 +55,7 @@ func TestBusyHost(t *testing.T) {
 		o := bare(t)
 		o.BusyTimeout = time.Millisecond
 		_, err := ssh.Dial(context.Background(), targetOf(s), o)
-		wantUnreachable(t, err, "takes no connection from here for now", strings.TrimSpace(words), "fix: wait some minutes")
+		wantUnreachable(t, err, "temporarily rejects connections from this address", strings.TrimSpace(words), "fix: wait some minutes")
 	}
 }
 
@@ -116,7 +116,7 @@ func TestALateCommandIsNotLost(t *testing.T) {
 	cmd := run("true")
 	cmd.Limit = 50 * time.Millisecond
 	_, err := c.Run(context.Background(), cmd)
-	wantUnreachable(t, err, "no end within")
+	wantUnreachable(t, err, "timed out after")
 	if host.Lost(err) {
 		t.Errorf("%v: it is told that the connection is gone for good", err)
 	}
@@ -196,14 +196,14 @@ func TestCannotBeStopped(t *testing.T) {
 	h.Inject(hosttest.Fault{Match: "true", Do: hosttest.Hang})
 	h.Inject(hosttest.Fault{Match: "drover-stop", Do: hosttest.Cut})
 	_, err := dial(t, targetOf(s), bare(t)).Run(context.Background(), host.Cmd{Argv: []string{"true"}, Limit: 50 * time.Millisecond})
-	wantUnreachable(t, err, "no end within 50ms", "may still run", "cut")
+	wantUnreachable(t, err, "timed out after 50ms", "may still run", "cut")
 }
 
 func TestLimit(t *testing.T) {
 	h, s := served(t, hosttest.Config{})
 	h.Inject(hosttest.Fault{Do: hosttest.Hang})
 	_, err := dial(t, targetOf(s), bare(t)).Run(context.Background(), host.Cmd{Argv: []string{"true"}, Limit: 50 * time.Millisecond})
-	wantUnreachable(t, err, "no end within 50ms")
+	wantUnreachable(t, err, "timed out after 50ms")
 	if !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("%v", err)
 	}

@@ -8,24 +8,21 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// Every command runs inside one of these. They print a marker on both outputs
-// when they have become root, so that what was printed before it can be told
-// apart, and leave it in the environment, by which the command and what it has
-// started can be found again. Their first words name them to whoever reads a
-// process list or plays a host in a test. They need no more than a POSIX shell.
+// Wrapper scripts for remote commands. Once running as root, a start script prints a marker on stdout and stderr, which separates
+// the command's output from that of the login shell and sudo. It also exports the marker, so that the command and its children
+// can be found later. The first word of each script identifies it in process lists and to simulated hosts. The scripts need only
+// a POSIX shell.
 const (
-	// start runs the command at once.
-	start = `: drover-start; LC_ALL=C PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin DROVER=$0; export LC_ALL PATH DROVER; ` +
+	// startScript runs the command at once.
+	startScript = `: drover-start; LC_ALL=C PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin DROVER=$0; export LC_ALL PATH DROVER; ` +
 		`echo "$0"; echo "$0" >&2; exec "$@"`
-	// startAfter first reads away what is on stdin before a line that is the marker:
-	// a password that sudo asked for and then did not take would be the beginning of a
-	// file.
-	startAfter = `: drover-start-after; LC_ALL=C PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin DROVER=$0; export LC_ALL PATH DROVER; ` +
+	// startAfterPasswordScript first discards stdin up to the marker line. Otherwise a password that sudo prompted for but did not consume would
+	// become part of the command's input.
+	startAfterPasswordScript = `: drover-start-after; LC_ALL=C PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin DROVER=$0; export LC_ALL PATH DROVER; ` +
 		`echo "$0"; echo "$0" >&2; line=; until [ "$line" = "$0" ]; do IFS= read -r line || exit 79; done; exec "$@"`
-	// stop ends everything that carries a marker. It is a command of its own
-	// because closing a session ends nothing that neither reads nor writes, and
-	// sshd passes no signals on to root's processes.
-	stop = `: drover-stop
+	// stopScript kills all processes with the marker in their environment. Closing the session would only end processes that use its
+	// pipes, and sshd does not forward signals to root's processes.
+	stopScript = `: drover-stop
 all() { grep -alsF "DROVER=$1" /proc/[0-9]*/environ | while IFS=/ read -r _ _ pid _; do echo "$pid"; done; }
 kill -TERM $(all "$1") 2>/dev/null
 for i in 1 2 3 4 5 6 7 8 9 10; do [ "$(all "$1")" ] || exit 0; sleep 0.1; done
@@ -33,25 +30,25 @@ kill -KILL $(all "$1") 2>/dev/null
 exit 0`
 )
 
-// invocation is one command as it goes over the wire.
+// invocation is a command wrapped for sending over SSH.
 type invocation struct {
-	line   string // for the user's shell
+	line   string // the command line for the login shell
 	marker string
-	prompt string // that sudo prints when it asks
+	prompt string // sudo's password prompt
 }
 
 func (c *Conn) invoke(argv []string) invocation {
 	nonce := make([]byte, 8)
 	rand.Read(nonce)
 	v := invocation{marker: "drover-" + hex.EncodeToString(nonce)}
-	script := start
+	script := startScript
 	var words []string
 	if c.hop.Become == BecomeSudo {
 		if c.password == "" {
 			words = append(words, "sudo", "-n", "--")
 		} else {
 			v.prompt = v.marker + "-password:"
-			script = startAfter
+			script = startAfterPasswordScript
 			words = append(words, "sudo", "-S", "-p", v.prompt, "--")
 		}
 	}

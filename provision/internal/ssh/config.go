@@ -10,31 +10,29 @@ import (
 	"strings"
 )
 
-// The keywords of ssh_config that drover honours. ProxyCommand is among them to
-// be refused: ignoring it would reach another machine than `ssh HOST` does.
+// honoured lists the ssh_config keywords that drover reads. ProxyCommand is read only to reject it: ignoring it could connect to
+// a different machine than `ssh HOST` does.
 var honoured = []string{
 	"hostname", "hostkeyalias", "user", "port", "identityfile", "identitiesonly", "identityagent",
 	"userknownhostsfile", "globalknownhostsfile", "proxyjump", "proxycommand",
 }
 
-// configReader evaluates ssh_config files for one alias, as ssh(1) does in its
-// first pass: the first value of a keyword wins, identity files add up.
+// configReader evaluates ssh_config files for one alias, as ssh(1) does in its first pass: the first value of a keyword wins, and
+// identity files accumulate.
 //
-// It is no general parser because files in the field hold what such a parser
-// refuses and what does not concern us (`Match final` on RHEL): only a block
-// that cannot be decided and sets what we honour is an error.
+// Parser libraries reject directives that are common but irrelevant here, such as `Match final` on RHEL. This reader only fails
+// on a block whose condition it cannot evaluate and that sets an honoured keyword.
 type configReader struct {
 	alias  string
 	home   string
 	values map[string][]string
 	named  bool   // a block other than `Host *` is meant for the alias
-	base   string // where relative includes are looked for: as in ssh, wherever a named file is, ~/.ssh
+	base   string // the directory for relative includes; as in ssh, ~/.ssh for a file given explicitly
 	depth  int
 	files  *Files
 }
 
-// readConfig evaluates for alias the files that ssh would read. Of those, only the
-// ones that were named have to exist.
+// readConfig evaluates the files that ssh would read for the alias. Only files given in Options.ConfigFiles must exist.
 func readConfig(o Options, alias string) (*configReader, error) {
 	r := &configReader{alias: alias, home: o.Home, values: map[string][]string{}, files: o.Files}
 	users := filepath.Join(o.Home, ".ssh")
@@ -61,13 +59,13 @@ func (r *configReader) get(key string) string {
 	return ""
 }
 
-// scope is whether the lines of a block count.
+// scope says whether the current Host or Match block applies.
 type scope int
 
 const (
 	inactive scope = iota
 	active
-	undecided // a Match that depends on what is not known here
+	undecided // a Match condition that drover cannot evaluate
 )
 
 func (r *configReader) file(path string) error {
@@ -178,15 +176,15 @@ func (r *configReader) match(criteria []string) scope {
 	return result
 }
 
-// configWords are a line's keyword and arguments, or why it has none.
+// configWords is a parsed line of ssh_config, or its parse error.
 type configWords struct {
 	key  string
 	args []string
 	err  error
 }
 
-// readConfigText reads a file into its lines. A line that is wrong is told where it
-// is met, in the order in which ssh would meet it.
+// readConfigText parses a file line by line. Parse errors stay with their line, so that they are reported in the same order as by
+// ssh.
 func readConfigText(name string) ([]configWords, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {

@@ -147,7 +147,7 @@ func TestConfigRefused(t *testing.T) {
 		"bad port":       {"Port ssh\n", "Port ssh"},
 		"no value":       {"HostName\n", "config:1: hostname has no value"},
 		"open quote":     {"User \"ops\n", "config:1: a quote is not closed"},
-		"jump in circle": {"ProxyJump bastion\n", "circle"},
+		"jump in circle": {"ProxyJump bastion\n", "loop"},
 		"bad jump":       {"Host node-1\nProxyJump ops@:22\n", "names no host"},
 		"include itself": {"Include ITSELF\n", "16 deep"},
 	} {

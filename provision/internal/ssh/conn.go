@@ -13,26 +13,25 @@ import (
 // MaxSessions is 10 unless configured.
 const maxSessions = 8
 
-// Conn is a connection to a host, over which it can be looked at; a Writer changes it. It
-// may be used by many goroutines.
+// Conn is a read-only connection to a host; changes need a Writer. It is safe for concurrent use.
 type Conn struct {
 	hop      *hop
 	opts     Options
 	link     *link
-	own      *Jumps // connections to jump hosts that are this host's alone
-	password string // sudo's; "" when sudo must not ask
+	ownJumps *Jumps // jump host connections that are not shared with other hosts
+	password string // the sudo password; empty for passwordless sudo
 	sessions chan struct{}
-	uploads  chan struct{} // one place; its session is not among the others
+	uploads  chan struct{} // allows one upload at a time, in addition to sessions
 	execs    atomic.Int64
-	further  chan *Conn // one place: the next connection to the host, nil while there is none
+	overflow chan *Conn // holds the overflow connection or nil; receiving from it locks it
 }
 
 var _ host.Reader = (*Conn)(nil)
 
-// Dial connects to a host. Its errors are *host.UnreachableError, when it cannot
-// be spoken to, and *host.AuthError, when one side does not trust the other.
+// Dial connects to a host. It returns a *host.UnreachableError if the connection fails, and a *host.AuthError if host key
+// verification or authentication fails.
 func Dial(ctx context.Context, t Target, o Options) (*Conn, error) {
-	o = o.filled()
+	o = o.withDefaults()
 	h, err := route(t, o)
 	if err != nil {
 		return nil, &host.UnreachableError{Host: or(t.Name, t.Address), Op: "working out how to reach it", Err: err}
@@ -46,11 +45,11 @@ func Dial(ctx context.Context, t Target, o Options) (*Conn, error) {
 	jumps := o.Jumps
 	if jumps == nil {
 		jumps = &Jumps{}
-		c.own = jumps
+		c.ownJumps = jumps
 	}
 	if c.link, err = connect(ctx, h, o, jumps.before(h, o)); err != nil {
-		if c.own != nil {
-			c.own.Close()
+		if c.ownJumps != nil {
+			c.ownJumps.Close()
 		}
 		return nil, err
 	}
@@ -58,15 +57,15 @@ func Dial(ctx context.Context, t Target, o Options) (*Conn, error) {
 }
 
 func newConn(h *hop, o Options) *Conn {
-	c := &Conn{hop: h, opts: o, sessions: make(chan struct{}, maxSessions), uploads: make(chan struct{}, 1), further: make(chan *Conn, 1)}
-	c.further <- nil
+	c := &Conn{hop: h, opts: o, sessions: make(chan struct{}, maxSessions), uploads: make(chan struct{}, 1), overflow: make(chan *Conn, 1)}
+	c.overflow <- nil
 	return c
 }
 
 // Name is the host's name in the inventory.
 func (c *Conn) Name() string { return c.hop.Name }
 
-// Stats are what the connection has cost so far.
+// Stats returns the connection's traffic so far.
 func (c *Conn) Stats() Stats {
 	return Stats{Sent: c.link.wire.sent.Load(), Received: c.link.wire.received.Load(), Execs: c.execs.Load()}
 }
@@ -75,22 +74,22 @@ func (c *Conn) Stats() Stats {
 func (c *Conn) Close() error {
 	c.link.fail(errors.New("the connection was closed"))
 	<-c.link.done
-	if other := <-c.further; other != nil { // nobody connects any more
+	if other := <-c.overflow; other != nil { // waits for a dial in progress
 		other.Close()
 	}
-	c.further <- nil
-	if c.own != nil {
-		c.own.Close()
+	c.overflow <- nil
+	if c.ownJumps != nil {
+		c.ownJumps.Close()
 	}
 	return nil
 }
 
-// Abort breaks the connection for a reason, which all that runs over it then tells.
+// Abort closes the connection. Running commands fail with the given error.
 func (c *Conn) Abort(why error) { c.link.fail(why) }
 
 func (c *Conn) unreachable(op string, err error) error {
 	e := &host.UnreachableError{Host: c.hop.Name, Op: op, Err: err}
-	if e.Lost = c.link.why() != nil; e.Lost { // else it was we who gave up
+	if e.Lost = c.link.err() != nil; e.Lost { // otherwise the caller canceled
 		e.Fix = "see whether the machine is on, and what `journalctl -u ssh` says there; then run it again: it goes on from here"
 	}
 	return e

@@ -27,21 +27,19 @@ var keyExchanges = []string{
 // dialer opens the transport to a hop.
 type dialer func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// way leads to a hop: from here, or through a jump host, which is connected to
-// when nobody has.
-type way func(context.Context) (dialer, error)
+// transport returns the dialer for a hop: direct, or through a jump host, which it connects to if necessary.
+type transport func(context.Context) (dialer, error)
 
-// connect opens, verifies and authenticates one hop. When the hop takes a key whose
-// passphrase nobody was asked for yet, that is done with nothing open that would
-// end meanwhile.
-func connect(ctx context.Context, h *hop, o Options, by way) (*link, error) {
-	known, err := trustOf(ctx, h, o)
+// connect dials, verifies and authenticates one hop. If the hop accepts an encrypted key, connect disconnects, prompts for the
+// passphrase and dials again, so that no connection times out during the prompt.
+func connect(ctx context.Context, h *hop, o Options, by transport) (*link, error) {
+	known, err := newHostKeyVerifier(ctx, h, o)
 	if err != nil {
 		return nil, err
 	}
-	limit, pause := time.Now().Add(o.BusyTimeout), firstPause
+	limit, pause := time.Now().Add(o.BusyTimeout), initialBackoff
 	for {
-		h.tell(Preparing)
+		h.notify(Preparing)
 		dial, err := by(ctx)
 		if err != nil {
 			return nil, err
@@ -49,49 +47,46 @@ func connect(ctx context.Context, h *hop, o Options, by way) (*link, error) {
 		l, wanted, err := connectOnce(ctx, h, o, known, dial)
 		var busy *busyError
 		if errors.As(err, &busy) && time.Now().Add(pause).Before(limit) {
-			h.tell(Preparing) // it is we who wait
+			h.notify(Preparing) // the backoff does not count against the host
 			select {
 			case <-time.After(pause):
 			case <-ctx.Done():
 				return nil, err
 			}
-			pause = min(2*pause, mostPause)
+			pause = min(2*pause, maxBackoff)
 			continue
 		}
 		if wanted == nil {
 			return l, err
 		}
-		if err := o.Keys.open(ctx, wanted, o.Passphrase); err != nil {
-			return nil, &host.AuthError{Host: h.Name, Err: err, Fix: fmt.Sprintf("`ssh-add %s` first, so that nobody is asked", wanted.file)}
+		if err := o.Keys.decrypt(ctx, wanted, o.Passphrase); err != nil {
+			return nil, &host.AuthError{Host: h.Name, Err: err, Fix: fmt.Sprintf("`ssh-add %s` first, to avoid the passphrase prompt", wanted.file)}
 		}
 	}
 }
 
-// firstPause and mostPause are between the attempts at a host that takes no connection
-// for now.
+// The backoff between attempts to connect to a busy sshd.
 const (
-	firstPause = 250 * time.Millisecond
-	mostPause  = 5 * time.Second
+	initialBackoff = 250 * time.Millisecond
+	maxBackoff     = 5 * time.Second
 )
 
-// busyError is an sshd that sends a sentence in place of its version and hangs up.
-type busyError struct{ said string }
+// busyError means that sshd sent a rejection instead of its version banner and disconnected.
+type busyError struct{ banner string }
 
 func (e *busyError) Error() string {
-	return fmt.Sprintf("sshd takes no connection from here for now: it says %q", e.said)
+	return fmt.Sprintf("sshd temporarily rejects connections from this address: %q", e.banner)
 }
 
-// busy are the sentences of OpenSSH's sshd that hold for a while: after logins that
-// failed (PerSourcePenalties, from 9.8 on), and with too many connections that are not
-// logged in yet (MaxStartups).
-var busy = []string{"Not allowed at this time", "Exceeded MaxStartups"}
+// busyBanners lists OpenSSH's temporary rejections: after failed logins (PerSourcePenalties, since 9.8), and with too many
+// unauthenticated connections (MaxStartups).
+var busyBanners = []string{"Not allowed at this time", "Exceeded MaxStartups"}
 
 const busyFix = "wait some minutes: several logins from this address have failed there, or too many were begun at once. " +
 	"`PerSourcePenaltyExemptList` and `MaxStartups` in its sshd_config are the limits"
 
-// connectOnce is connect with the keys there are. It may return another that the
-// hop takes.
-func connectOnce(ctx context.Context, h *hop, o Options, known *trust, dial dialer) (*link, *lockedSigner, error) {
+// connectOnce connects without prompting. If the hop accepts a key that is still encrypted, it returns that key.
+func connectOnce(ctx context.Context, h *hop, o Options, known *hostKeyVerifier, dial dialer) (*link, *encryptedKey, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, o.DialTimeout, fmt.Errorf("no answer within %s: %w", o.DialTimeout, context.DeadlineExceeded))
 	defer cancel()
 	ids, err := findIdentities(ctx, h, o)
@@ -103,8 +98,7 @@ func connectOnce(ctx context.Context, h *hop, o Options, known *trust, dial dial
 	client, w, err := a.run(ctx, dial)
 	var disagree *ssh.AlgorithmNegotiationError
 	if errors.As(err, &disagree) && noCommonHostKey(disagree) {
-		// The host has no key of the kinds known for it: ask for any, so that the
-		// refusal can name it.
+		// The host has no key of a known type. Accept any type, so that the error can name its key.
 		a.algorithms = plainAlgorithms
 		client, w, err = a.run(ctx, dial)
 	}
@@ -120,29 +114,29 @@ func noCommonHostKey(e *ssh.AlgorithmNegotiationError) bool {
 	})
 }
 
-// attempt is one handshake with what it needs and how far it came.
+// attempt holds the inputs and the progress of one handshake.
 type attempt struct {
 	hop        *hop
-	known      *trust
+	known      *hostKeyVerifier
 	ids        *identities
 	algorithms []string
 
-	dialed  bool
-	trusted bool
-	hostKey ssh.PublicKey // that was shown last
-	wrong   error         // why the host key was refused
-	said    string        // the first line that came
+	dialed     bool
+	trusted    bool
+	hostKey    ssh.PublicKey // the key that the server presented last
+	hostKeyErr error         // why the host key was refused
+	banner     string        // the first line from the server
 }
 
 func (a *attempt) run(ctx context.Context, dial dialer) (*ssh.Client, *wire, error) {
-	a.hop.tell(Calling)
+	a.hop.notify(Dialing)
 	raw, err := dial(ctx, "tcp", a.hop.addr())
 	if err != nil {
 		return nil, nil, err
 	}
 	a.dialed = true
-	a.hop.tell(Talking)
-	w := &wire{Conn: raw, heard: func() { a.hop.tell(Talking) }}
+	a.hop.notify(Reading)
+	w := &wire{Conn: raw, onRead: func() { a.hop.notify(Reading) }}
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	conf := &ssh.ClientConfig{
 		Config:            ssh.Config{KeyExchanges: keyExchanges},
@@ -150,9 +144,9 @@ func (a *attempt) run(ctx context.Context, dial dialer) (*ssh.Client, *wire, err
 		Auth:              []ssh.AuthMethod{ssh.PublicKeys(a.ids.offered()...)},
 		HostKeyAlgorithms: a.algorithms,
 		HostKeyCallback: func(n string, r net.Addr, k ssh.PublicKey) error {
-			a.hostKey, a.wrong = k, a.known.check(n, r, k)
-			a.trusted = a.wrong == nil
-			return a.wrong
+			a.hostKey, a.hostKeyErr = k, a.known.check(n, r, k)
+			a.trusted = a.hostKeyErr == nil
+			return a.hostKeyErr
 		},
 		BannerCallback: func(string) error { return nil },
 	}
@@ -163,16 +157,16 @@ func (a *attempt) run(ctx context.Context, dial dialer) (*ssh.Client, *wire, err
 	}
 	if err != nil {
 		raw.Close()
-		a.said = strings.TrimSpace(string(w.greeting))
+		a.banner = strings.TrimSpace(string(w.greeting))
 		return nil, nil, err
 	}
 	return ssh.NewClient(c, chans, reqs), w, nil
 }
 
-// explain makes one of package host's errors of what went wrong.
+// explain converts a handshake error to a *host.AuthError or *host.UnreachableError.
 func (a *attempt) explain(ctx context.Context, err error) error {
-	if a.wrong != nil {
-		return a.wrong
+	if a.hostKeyErr != nil {
+		return a.hostKeyErr
 	}
 	op := "connecting to " + a.hop.addr()
 	if a.dialed {
@@ -181,26 +175,26 @@ func (a *attempt) explain(ctx context.Context, err error) error {
 	if a.hop.via != nil {
 		op += " through " + a.hop.via.addr()
 	}
-	if a.trusted && ctx.Err() == nil && !cut(err) {
+	if a.trusted && ctx.Err() == nil && !isNetworkError(err) {
 		return &host.AuthError{
 			Host: a.hop.Name,
-			Err:  fmt.Errorf("user %s is not let in: %w (%s)", a.hop.User, err, a.tried()),
-			Fix:  a.remedy(err),
+			Err:  fmt.Errorf("user %s could not authenticate: %w (%s)", a.hop.User, err, a.tried()),
+			Fix:  a.authFix(err),
 		}
 	}
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
-	} else if slices.Contains(busy, a.said) {
-		return &host.UnreachableError{Host: a.hop.Name, Op: op, Err: &busyError{a.said}, Fix: busyFix}
+	} else if slices.Contains(busyBanners, a.banner) {
+		return &host.UnreachableError{Host: a.hop.Name, Op: op, Err: &busyError{a.banner}, Fix: busyFix}
 	}
 	return &host.UnreachableError{
 		Host: a.hop.Name, Op: op, Err: err,
-		Fix: fmt.Sprintf("is the machine on, and is this its address? `%s` must work from here", a.hop.try()),
+		Fix: fmt.Sprintf("is the machine on, and is this its address? `%s` must work from here", a.hop.testCommand()),
 	}
 }
 
-// try is what people see with whether they get there.
-func (h *hop) try() string {
+// testCommand returns an ssh command with which the operator can test the connection.
+func (h *hop) testCommand() string {
 	jump := ""
 	if h.via != nil {
 		jump = fmt.Sprintf("-J %s@%s:%d ", h.via.User, h.via.Address, h.via.Port)
@@ -208,12 +202,12 @@ func (h *hop) try() string {
 	return fmt.Sprintf("ssh %s-p %d %s@%s true", jump, h.Port, h.User, h.Address)
 }
 
-// remedy is what to do when no key was taken.
-func (a *attempt) remedy(err error) string {
-	text := fmt.Sprintf("`%s` must work without a question; put one of the public keys into ~%s/.ssh/authorized_keys there, or set ssh { user, identity_file }",
-		a.hop.try(), a.hop.User)
+// authFix returns the suggested fix when the server accepted no key.
+func (a *attempt) authFix(err error) string {
+	text := fmt.Sprintf("`%s` must work without a prompt; put one of the public keys into ~%s/.ssh/authorized_keys there, or set ssh { user, identity_file }",
+		a.hop.testCommand(), a.hop.User)
 	if n := a.ids.asked; n < len(a.ids.signers) && strings.Contains(strings.ToLower(err.Error()), "too many authentication failures") {
-		return fmt.Sprintf("sshd there hears of %d keys and hangs up (MaxAuthTries): name the right one, which is then tried first: ssh { identity_file = … }, or IdentityFile in ssh_config", n)
+		return fmt.Sprintf("sshd disconnects after %d keys (MaxAuthTries): name the right one, which is then tried first: ssh { identity_file = … }, or IdentityFile in ssh_config", n)
 	}
 	if len(a.ids.locked) > 0 {
 		text = fmt.Sprintf("`ssh-add %s`, or run drover on a terminal, where it asks for the passphrase. If that is not the key: %s", a.ids.locked[0], text)
@@ -221,7 +215,7 @@ func (a *attempt) remedy(err error) string {
 	return text
 }
 
-// tried says which keys were offered and what else was found out.
+// tried lists the keys that were offered, followed by the notes from loading them.
 func (a *attempt) tried() string {
 	var words []string
 	for _, s := range a.ids.signers[:a.ids.asked] {
@@ -237,15 +231,14 @@ func (a *attempt) tried() string {
 	return strings.Join(append([]string{text}, a.ids.notes...), "; ")
 }
 
-// cut is whether an error is the transport's and not the peer's answer.
-func cut(err error) bool {
+// isNetworkError reports whether an error comes from the network rather than from the server's reply.
+func isNetworkError(err error) bool {
 	var ne net.Error
 	return errors.As(err, &ne) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 		errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// direct is a plain TCP connection. Its own keepalive stays on: it costs nothing
-// and finds a vanished peer while a long command is silent.
+// direct returns a plain TCP dialer. TCP keepalive detects a dead peer while a long command prints nothing.
 func direct(context.Context) (dialer, error) {
 	d := net.Dialer{KeepAlive: 15 * time.Second}
 	return d.DialContext, nil

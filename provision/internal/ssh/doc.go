@@ -1,25 +1,19 @@
-// Package ssh reaches hosts over SSH: one connection per host, every command as
-// root over it, and tunnels through it. It implements the interfaces of package
-// host.
+// Package ssh implements the interfaces of package host over SSH. It keeps one connection per host, runs every command as root,
+// and opens tunnels.
 //
-// It is the only package of the program that imports x/crypto/ssh and pkg/sftp.
-// What the inventory leaves open comes from ssh_config and then from ssh's
-// defaults, so that `ssh HOST` and drover agree. Host keys are always verified;
-// there is no setting that turns this off.
+// It is the only package of the program that imports x/crypto/ssh and pkg/sftp. Settings missing from the inventory come from
+// ssh_config and then from ssh's defaults, so that `ssh HOST` and drover agree. Host keys are always verified; no setting turns
+// this off.
 //
-// A command is given up when its context ends, its limit passes or its
-// connection dies. The first two stop it on the host: its session is closed, and
-// everything it has started gets a TERM and after a second a KILL, found by a
-// marker in its environment, for which the caller waits at most five seconds.
-// (Services that it asked systemd to start are not among them.) When the
-// connection died, the command has lost its stdin and stdout and ends when it
-// next uses them. What took effect is not known either way: such an end is a
-// *host.UnreachableError that wraps the cause.
+// When a command's context ends or its time limit passes, it is stopped on the host: its session is closed, and it and its
+// children get SIGTERM and, a second later, SIGKILL. They are found by a marker in their environment, so services started through
+// systemd are not affected. The caller waits at most five seconds for this. When the connection breaks instead, the command ends
+// at its next use of stdin or stdout. In all these cases its effect is unknown, and the error is a *host.UnreachableError that
+// wraps the cause.
 //
-// To a command, a stdin that was cut looks like one that ended. WriteFile
-// therefore checks the size on the host, and a script for `sh -s` whose first half
-// alone would do harm belongs into a function that its last line calls.
+// A command cannot distinguish a truncated stdin from a complete one. WriteFile therefore checks the size on the host. A script
+// for `sh -s` that is harmful if only half of it runs must be a function that its last line calls.
 //
-// Upload goes over SFTP, as the user, who may not be root, and so only for what
-// is no secret: root copies what came, checks the copy and gives it its name.
+// Upload uses SFTP as the login user, so it is not for secrets. Root then copies the file, verifies the copy and renames it into
+// place.
 package ssh

@@ -14,16 +14,16 @@ import (
 
 const defaultLimit = time.Minute
 
-// task is a command and what people are shown of it.
+// task is a command with its execution options and its redacted text for messages.
 type task struct {
 	host.Cmd
-	text  string
-	final bool            // it is not stopped by another one when it is given up
-	hold  <-chan struct{} // when not nil, its stdin ends only after this was closed
-	lead  string          // what a line of its output begins with
-	line  func(string)    // when not nil, is told the rest of that line at once
-	aside bool            // it waits for no place among the others
-	check func() error    // when not nil, it is only sent while this is nil
+	text       string
+	noStop     bool            // send no stop command when it is canceled
+	hold       <-chan struct{} // if set, stdin stays open until this is closed
+	linePrefix string          // selects the output line for onLine
+	onLine     func(string)    // if set, receives the rest of that line as soon as it arrives
+	unqueued   bool            // does not count against maxSessions
+	check      func() error    // if set, an error from it prevents the command from being sent
 }
 
 func (c *Conn) task(cmd host.Cmd) task { return task{Cmd: cmd, text: c.redact(cmd, cmd.String())} }
@@ -35,7 +35,7 @@ func (c *Conn) redact(cmd host.Cmd, s string) string {
 	return cmd.Redact(s)
 }
 
-// Probe runs a command that only looks.
+// Probe runs a read-only command.
 func (c *Conn) Probe(ctx context.Context, cmd host.Cmd) (host.Result, error) {
 	return c.exec(ctx, c.task(cmd))
 }
@@ -53,11 +53,11 @@ func (c *Conn) run(ctx context.Context, t task) (host.Result, error) {
 	return res, err
 }
 
-// exec runs a command and tells the trace about it.
+// exec runs a command and reports it to Options.Trace.
 func (c *Conn) exec(ctx context.Context, t task) (host.Result, error) {
 	begin := time.Now()
 	var moved traffic
-	res, err := c.bounded(ctx, t, &moved)
+	res, err := c.execWithTimeout(ctx, t, &moved)
 	if c.opts.Trace != nil {
 		c.opts.Trace(Trace{
 			Host: c.hop.Name, Cmd: t.text, Start: begin, Took: time.Since(begin), Exit: res.Exit, Err: err,
@@ -67,17 +67,17 @@ func (c *Conn) exec(ctx context.Context, t task) (host.Result, error) {
 	return res, err
 }
 
-// bounded runs a command until its end, its limit, or that of ctx.
-func (c *Conn) bounded(ctx context.Context, t task, moved *traffic) (host.Result, error) {
+// execWithTimeout runs a command until it exits, its time limit passes or ctx ends.
+func (c *Conn) execWithTimeout(ctx context.Context, t task, moved *traffic) (host.Result, error) {
 	limit := t.Limit
 	if limit == 0 {
 		limit = defaultLimit
 	}
 	op := "running " + t.text
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no end within %s: %w", limit, context.DeadlineExceeded))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("timed out after %s: %w", limit, context.DeadlineExceeded))
 	defer cancel()
 	release := func() {}
-	if !t.aside {
+	if !t.unqueued {
 		select {
 		case c.sessions <- struct{}{}:
 			release = func() { <-c.sessions }
@@ -85,16 +85,16 @@ func (c *Conn) bounded(ctx context.Context, t task, moved *traffic) (host.Result
 			return host.Result{}, c.unreachable(op, context.Cause(ctx))
 		}
 	}
-	if t.check != nil { // it may have waited long for its place
+	if t.check != nil { // the lock may have been lost during the wait for a session
 		if err := t.check(); err != nil {
 			release()
-			return host.Result{}, fmt.Errorf("%s: %s was not begun: %w", c.hop.Name, t.text, err)
+			return host.Result{}, fmt.Errorf("%s: %s was not started: %w", c.hop.Name, t.text, err)
 		}
 	}
 	c.execs.Add(1)
 	p := newProcess(c.invoke(t.Argv), c.password, t.Stdin)
-	p.hold, p.out.lead, p.out.line = t.hold, t.lead, t.line
-	p.moved, p.out.got, p.err.got = moved, &moved.received, &moved.received
+	p.hold, p.out.linePrefix, p.out.onLine = t.hold, t.linePrefix, t.onLine
+	p.moved, p.out.received, p.err.received = moved, &moved.received, &moved.received
 	done := make(chan error, 1)
 	go func() {
 		defer release()
@@ -105,12 +105,12 @@ func (c *Conn) bounded(ctx context.Context, t task, moved *traffic) (host.Result
 	case err = <-done:
 	case <-ctx.Done():
 		p.abort()
-		return host.Result{}, c.unreachable(op, c.stopped(ctx, p, t))
+		return host.Result{}, c.unreachable(op, c.stopRemote(ctx, p, t))
 	}
-	if errors.Is(err, errNoRoom) {
+	if errors.Is(err, errMaxSessions) {
 		var res host.Result
-		err = c.elsewhere(ctx, op, func(other *Conn) (err error) {
-			res, err = other.bounded(ctx, t, moved)
+		err = c.withOverflow(ctx, op, func(other *Conn) (err error) {
+			res, err = other.execWithTimeout(ctx, t, moved)
 			return err
 		})
 		return res, err
@@ -118,35 +118,32 @@ func (c *Conn) bounded(ctx context.Context, t task, moved *traffic) (host.Result
 	return c.outcome(p, t, op, err)
 }
 
-// stopLimit is how long a caller that gave up waits for the remote end to be
-// stopped.
+// stopLimit is the time limit for stopping a canceled command.
 const stopLimit = 5 * time.Second
 
-// stopped ends what is left of a command that was given up, and says whether
-// that went well.
-func (c *Conn) stopped(ctx context.Context, p *process, t task) error {
+// stopRemote kills the processes of a canceled command. It returns the cause of the cancellation, with the result of the kill.
+func (c *Conn) stopRemote(ctx context.Context, p *process, t task) error {
 	cause := context.Cause(ctx)
-	if t.final || c.link.why() != nil {
+	if t.noStop || c.link.err() != nil {
 		return cause
 	}
-	last := task{Cmd: host.Cmd{Argv: []string{"sh", "-c", stop, "drover-stop", p.marker}, Limit: stopLimit}, text: "stop " + t.text, final: true}
+	last := task{Cmd: host.Cmd{Argv: []string{"sh", "-c", stopScript, "drover-stop", p.marker}, Limit: stopLimit}, text: "stop " + t.text, noStop: true}
 	if _, err := c.run(context.WithoutCancel(ctx), last); err != nil {
 		return fmt.Errorf("%w; it may still run there: %v", cause, err)
 	}
 	return fmt.Errorf("%w; it was stopped", cause)
 }
 
-// outcome tells a command that failed from one that never began and from a
-// connection that was lost.
+// outcome builds a command's result. It distinguishes a failed command from one that never started and from a lost connection.
 func (c *Conn) outcome(p *process, t task, op string, err error) (host.Result, error) {
 	var exit *ssh.ExitError
 	var full *ssh.OpenChannelError
 	switch {
 	case p.sendErr != nil:
-		return host.Result{}, fmt.Errorf("%s: %s: reading what to send: %w", c.hop.Name, op, p.sendErr)
-	case c.link.why() != nil:
+		return host.Result{}, fmt.Errorf("%s: %s: reading the input: %w", c.hop.Name, op, p.sendErr)
+	case c.link.err() != nil:
 		// Even an exit code does not help: sshd sends it before the last output.
-		return host.Result{}, c.unreachable(op, c.link.why())
+		return host.Result{}, c.unreachable(op, c.link.err())
 	case errors.As(err, &full):
 		return host.Result{}, c.unreachable(op, fmt.Errorf("the host opens no session: %w", full))
 	case err != nil && !errors.As(err, &exit):
@@ -159,15 +156,14 @@ func (c *Conn) outcome(p *process, t task, op string, err error) (host.Result, e
 			res.Stderr = fmt.Appendf(res.Stderr, "\nkilled by signal %s", s)
 		}
 	}
-	if p.out.open {
+	if p.out.started {
 		return res, nil
 	}
-	return host.Result{}, c.notRoot(c.redact(t.Cmd, strings.TrimSpace(p.err.said()+"\n"+p.out.text.String())), res.Exit)
+	return host.Result{}, c.startError(c.redact(t.Cmd, strings.TrimSpace(p.err.withoutPrompts()+"\n"+p.out.text.String())), res.Exit)
 }
 
-// refusals are what sudo says when no password would help, in its own words and in sudo-rs's,
-// and what does.
-var refusals = []struct{ says, fix string }{
+// sudoErrors maps errors of sudo and sudo-rs that are not about the password to their fixes.
+var sudoErrors = []struct{ says, fix string }{
 	{"must have a tty", "write `Defaults:%s !requiretty` in sudoers on the host"},
 	{"not in the sudoers file", "allow %s to run all commands as root in sudoers on the host"},
 	{"may not run sudo", "allow %s to run all commands as root in sudoers on the host"},
@@ -175,21 +171,21 @@ var refusals = []struct{ says, fix string }{
 	{"I'm afraid I can't do that", "allow %s to run all commands as root in sudoers on the host"},
 }
 
-// notRoot is a command that never began.
-func (c *Conn) notRoot(said string, exit int) error {
+// startError returns the error for a command that the login shell or sudo did not start.
+func (c *Conn) startError(output string, exit int) error {
 	if c.hop.Become != BecomeSudo {
-		return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("the shell of %s runs no commands (exit code %d): %s", c.hop.User, exit, said),
+		return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("the shell of %s runs no commands (exit code %d): %s", c.hop.User, exit, output),
 			Fix: fmt.Sprintf("give %s a POSIX shell on the host", c.hop.User)}
 	}
-	for _, r := range refusals {
-		if strings.Contains(said, r.says) {
-			return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("sudo refuses %s (exit code %d): %s", c.hop.User, exit, said), Fix: fmt.Sprintf(r.fix, c.hop.User)}
+	for _, r := range sudoErrors {
+		if strings.Contains(output, r.says) {
+			return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("sudo refuses %s (exit code %d): %s", c.hop.User, exit, output), Fix: fmt.Sprintf(r.fix, c.hop.User)}
 		}
 	}
 	if c.password != "" {
-		return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("sudo refuses %s (exit code %d): %s", c.hop.User, exit, said),
+		return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("sudo refuses %s (exit code %d): %s", c.hop.User, exit, output),
 			Fix: fmt.Sprintf("`sudo -v` as %s on the host must take the password that drover was given", c.hop.User)}
 	}
-	return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("sudo refuses %s without a password (exit code %d): %s", c.hop.User, exit, said),
+	return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("sudo refuses %s without a password (exit code %d): %s", c.hop.User, exit, output),
 		Fix: fmt.Sprintf("give drover the sudo password, or allow %s NOPASSWD: ALL in sudoers", c.hop.User)}
 }

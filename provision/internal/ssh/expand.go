@@ -33,5 +33,5 @@ func expander(home string, tokens map[byte]string) func(string) string {
 	}
 }
 
-// expandEnv is IdentityAgent's $VAR form.
+// expandEnv expands the $VAR form of IdentityAgent.
 func expandEnv(s string) string { return os.Getenv(strings.Trim(s[1:], "{}")) }

@@ -9,19 +9,18 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// Fence is the fleet's lock as a host needs it: what changes the host is only sent while
-// the lock is held, and only done where no later holder has been. The zero Fence holds
-// nothing off.
+// Fence configures fencing for the fleet lock. A change is only sent while the lock is held, and the host rejects it if it has
+// seen a higher epoch. The zero Fence disables fencing.
 type Fence struct {
-	Epoch uint64 // 0: the host keeps none, as a BIG-IP
+	Epoch uint64 // the fencing token; 0 for hosts that store none, such as a BIG-IP
 	Dir   string // where hosts keep the highest epoch
-	// Check is nil while the lock is held.
+	// Check returns nil while the lock is held.
 	Check func() error
-	// Superseded is told of a host that a later holder has changed.
+	// Superseded is called when a host rejects a change because it has seen a higher epoch.
 	Superseded func(error)
 }
 
-// Writer changes a host over its connection. What only looks is not under the fence.
+// Writer changes a host, with fencing. The read-only methods of the embedded Conn are not fenced.
 type Writer struct {
 	*Conn
 	fence Fence
@@ -29,19 +28,17 @@ type Writer struct {
 
 var _ host.Writer = (*Writer)(nil)
 
-// Writer is the way to change the host.
+// Writer returns a Writer for the host that uses the given fence.
 func (c *Conn) Writer(f Fence) *Writer { return &Writer{c, f} }
 
-// guard runs a command if no later holder of the lock has changed anything here.
-// Whoever comes with a new epoch leaves it here first, and then ends what earlier
-// holders have under way: such a command has its epoch in its environment before it
-// looks, so that it either sees the later one or is seen. Until all have ended nothing
-// begins under the new epoch, also when who left it was killed. An environment is read
-// once for each judgement, and twice in all: that of a program that just begins is
-// empty. An epoch is made in one step and never lowered, whatever is killed when. Its
-// arguments: directory, epoch, the command.
-const guard = `: drover-guard; d=$1 e=$2; shift 2
-later() { for f in "$d"/*; do n=${f##*/}; case $n in *[!0-9]*) ;; *) if [ "$n" -gt "$e" ]; then echo "` + outrunWord + `$n" >&2; exit 75; fi ;; esac; done; }
+// fencingScript runs a command unless the host has seen a higher epoch. Its arguments are the epoch directory, the epoch and the command.
+//
+// The first command of a new epoch records the epoch and then kills all commands of lower epochs. Every command has its epoch in
+// its environment before it checks the directory, so it either sees the higher epoch or is found and killed. No command of the
+// new epoch starts until the old ones have exited, even if the one that recorded the epoch was killed. Processes are scanned
+// twice, because the environment of a process is empty during exec. The epoch is recorded atomically and never decreases.
+const fencingScript = `: drover-guard; d=$1 e=$2; shift 2
+later() { for f in "$d"/*; do n=${f##*/}; case $n in *[!0-9]*) ;; *) if [ "$n" -gt "$e" ]; then echo "` + fencedPrefix + `$n" >&2; exit 75; fi ;; esac; done; }
 if [ ! -e "$d/$e.alone" ]; then
 	[ -d "$d" ] || (umask 022; mkdir -p -- "$d") || exit 74
 	[ -e "$d/$e" ] || (umask 077; : >"$d/$e") || exit 74
@@ -63,11 +60,10 @@ fi
 later
 exec "$@"`
 
-// outrunWord begins what the guard says when it refuses.
-const outrunWord = "drover-outrun: "
+// fencedPrefix starts the message with which the fencing script rejects a command.
+const fencedPrefix = "drover-outrun: "
 
-// FencedError is a host that refused a change, because a later holder of the
-// fleet's lock has changed it.
+// FencedError means that a host rejected a change because a later holder of the fleet lock has changed it.
 type FencedError struct {
 	Host             string
 	Epoch, HostEpoch uint64
@@ -82,7 +78,7 @@ func (w *Writer) change(ctx context.Context, t task) (host.Result, error) {
 	f := &w.fence
 	if f.Check != nil {
 		if err := f.Check(); err != nil {
-			return host.Result{}, fmt.Errorf("%s: %s was not begun: %w", w.hop.Name, t.text, err)
+			return host.Result{}, fmt.Errorf("%s: %s was not started: %w", w.hop.Name, t.text, err)
 		}
 		t.check = f.Check
 	}
@@ -91,7 +87,7 @@ func (w *Writer) change(ctx context.Context, t task) (host.Result, error) {
 	}
 	t.Argv = append(f.argv(), t.Argv...)
 	res, err := w.run(ctx, t)
-	if seen, outrun := strings.CutPrefix(string(res.Stderr), outrunWord); outrun && res.Exit == 75 {
+	if seen, fenced := strings.CutPrefix(string(res.Stderr), fencedPrefix); fenced && res.Exit == 75 {
 		e := &FencedError{Host: w.hop.Name, Epoch: f.Epoch}
 		e.HostEpoch, _ = strconv.ParseUint(strings.TrimSpace(seen), 10, 64) // 0 is unknown
 		f.Superseded(e)
@@ -102,19 +98,17 @@ func (w *Writer) change(ctx context.Context, t task) (host.Result, error) {
 
 func (f *Fence) argv() []string {
 	epoch := strconv.FormatUint(f.Epoch, 10)
-	return []string{"env", "DROVER_EPOCH=" + f.Dir + "/" + epoch + ".", "sh", "-c", guard, "drover-guard", f.Dir, epoch}
+	return []string{"env", "DROVER_EPOCH=" + f.Dir + "/" + epoch + ".", "sh", "-c", fencingScript, "drover-guard", f.Dir, epoch}
 }
 
-// FenceEarlierRuns has the host refuse whoever held the fleet's lock before, and end what they
-// have under way there.
+// FenceEarlierRuns makes the host reject earlier holders of the fleet lock and kills their running commands.
 func (w *Writer) FenceEarlierRuns(ctx context.Context) error {
-	_, err := w.change(ctx, task{Cmd: host.Cmd{Argv: []string{"true"}}, text: "outrun earlier runs"})
+	_, err := w.change(ctx, task{Cmd: host.Cmd{Argv: []string{"true"}}, text: "fence earlier runs"})
 	return err
 }
 
-// RunUnfenced runs a command beside all others: it takes none of their places, and is
-// under no lock, because it is what the lock is held with.
+// RunUnfenced runs a command without fencing and without waiting for a free session. It is for commands that maintain locks.
 func (c *Conn) RunUnfenced(ctx context.Context, cmd host.Cmd) (host.Result, error) {
-	t := task{Cmd: cmd, text: "the fleet's lock", aside: true}
+	t := task{Cmd: cmd, text: "the fleet's lock", unqueued: true}
 	return c.exec(ctx, t)
 }

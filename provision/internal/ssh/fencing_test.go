@@ -189,7 +189,7 @@ func TestGuardNeverLowersTheEpoch(t *testing.T) {
 			wg.Go(func() { _ = cmd.Run() })
 		}
 		wg.Wait()
-		if _, stderr, exit := runGuarded(t, shell, dir, 26, "true"); exit != 75 || stderr != fmt.Sprintf("%s%d\n", outrunWord, 27) {
+		if _, stderr, exit := runGuarded(t, shell, dir, 26, "true"); exit != 75 || stderr != fmt.Sprintf("%s%d\n", fencedPrefix, 27) {
 			t.Errorf("after all: exit %d, %q; there is %s", exit, stderr, epochs(t, dir))
 		}
 	})

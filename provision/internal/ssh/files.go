@@ -9,10 +9,8 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// Files are the files of the machine drover runs on that say how to reach hosts:
-// ssh_config, known_hosts, identities. Each is read once for all connections that
-// share them, however many those are. The zero value is ready; nil remembers
-// nothing.
+// Files caches local SSH files (ssh_config, known_hosts and identity files), so that each is read once for all connections. The
+// zero value is ready to use. A nil *Files caches nothing.
 type Files struct {
 	mu      sync.Mutex
 	texts   map[string]text
@@ -27,13 +25,13 @@ type text struct {
 	err     error
 }
 
-// configText is an ssh_config file as lines of words.
+// configText is a parsed ssh_config file.
 type configText struct {
 	lines []configWords
-	err   error // of reading it
+	err   error // the read error
 }
 
-// globbed are the files that a pattern names.
+// globbed is the result of expanding a pattern.
 type globbed struct {
 	names []string
 	err   error
@@ -56,7 +54,7 @@ func (f *Files) read(name string) ([]byte, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	t := recall(&f.texts, name, func() (t text) {
+	t := cached(&f.texts, name, func() (t text) {
 		t.content, t.err = os.ReadFile(name)
 		return t
 	})
@@ -70,21 +68,21 @@ func (f *Files) config(name string) ([]configWords, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	t := recall(&f.configs, name, func() (t configText) {
+	t := cached(&f.configs, name, func() (t configText) {
 		t.lines, t.err = readConfigText(name)
 		return t
 	})
 	return t.lines, t.err
 }
 
-// glob tells which files a pattern names.
+// glob returns the files that match a pattern.
 func (f *Files) glob(pattern string) ([]string, error) {
 	if f == nil {
 		return filepath.Glob(pattern)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	g := recall(&f.globs, pattern, func() (g globbed) {
+	g := cached(&f.globs, pattern, func() (g globbed) {
 		g.names, g.err = filepath.Glob(pattern)
 		return g
 	})
@@ -98,7 +96,7 @@ func (f *Files) knownHosts(names []string) (*knownKeys, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	k := recall(&f.known, strings.Join(names, "\x00"), func() (k known) {
+	k := cached(&f.known, strings.Join(names, "\x00"), func() (k known) {
 		k.keys, k.err = readKnownHosts(names, os.ReadFile)
 		return k
 	})
@@ -112,15 +110,15 @@ func (f *Files) parse(name string, content []byte) (ssh.Signer, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	s := recall(&f.signers, name, func() (s signer) {
+	s := cached(&f.signers, name, func() (s signer) {
 		s.Signer, s.err = ssh.ParsePrivateKey(content)
 		return s
 	})
 	return s.Signer, s.err
 }
 
-// recall makes what is not remembered yet.
-func recall[T any](m *map[string]T, key string, fresh func() T) T {
+// cached returns the cached value for the key, computing it on first use.
+func cached[T any](m *map[string]T, key string, fresh func() T) T {
 	if v, ok := (*m)[key]; ok {
 		return v
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// trust is what is known about one host's key before it is connected to.
-type trust struct {
+// hostKeyVerifier verifies one host's key against the pinned key, known_hosts and the attestation.
+type hostKeyVerifier struct {
 	hop         *hop
 	all         *knownKeys
 	keys        []knownKey
@@ -22,8 +22,8 @@ type trust struct {
 	attested    attested
 }
 
-func trustOf(ctx context.Context, h *hop, o Options) (*trust, error) {
-	t := &trust{hop: h, all: &knownKeys{}}
+func newHostKeyVerifier(ctx context.Context, h *hop, o Options) (*hostKeyVerifier, error) {
+	t := &hostKeyVerifier{hop: h, all: &knownKeys{}}
 	if h.HostKey != "" {
 		key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(h.HostKey))
 		if err != nil {
@@ -39,13 +39,12 @@ func trustOf(ctx context.Context, h *hop, o Options) (*trust, error) {
 	}
 	t.all, t.keys, t.authorities = all, all.keysOf(h.keyNames), all.authoritiesOf(h.keyNames)
 	if h.Attested != nil {
-		t.attested = readAttestation(h.Attested(ctx))
+		t.attested = parseAttestation(h.Attested(ctx))
 	}
 	return t, nil
 }
 
-// certificateAlgorithms are the kinds of host certificates, whose key type says
-// nothing about their authority's.
+// certificateAlgorithms lists all host certificate algorithms. The CA's key type does not determine which one a host uses.
 var certificateAlgorithms = []string{
 	ssh.CertAlgoED25519v01, ssh.CertAlgoECDSA256v01, ssh.CertAlgoECDSA384v01, ssh.CertAlgoECDSA521v01,
 	ssh.CertAlgoRSASHA512v01, ssh.CertAlgoRSASHA256v01,
@@ -56,9 +55,9 @@ var plainAlgorithms = []string{
 	ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256,
 }
 
-// algorithms are those that can end well: of the keys that are known, so that a
-// host with several keys shows the one we can check.
-func (t *trust) algorithms() []string {
+// algorithms returns the host key algorithms to offer: those of the known keys, so that a host with several keys presents one
+// that can be verified.
+func (t *hostKeyVerifier) algorithms() []string {
 	var names []string
 	if len(t.authorities) > 0 {
 		names = append(names, certificateAlgorithms...)
@@ -77,21 +76,21 @@ func (t *trust) algorithms() []string {
 			}
 		}
 	}
-	if names == nil { // any key will do to say which one it is
+	if names == nil { // accept any type, so that the error can name the key
 		return plainAlgorithms
 	}
 	return names
 }
 
 func algorithmsOf(k ssh.PublicKey) []string {
-	if k.Type() == ssh.KeyAlgoRSA { // a type of key, and as an algorithm SHA-1
+	if k.Type() == ssh.KeyAlgoRSA { // as an algorithm name, ssh-rsa would mean SHA-1
 		return []string{ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256}
 	}
 	return []string{k.Type()}
 }
 
 // check is the host key callback. Its errors are *host.AuthError.
-func (t *trust) check(_ string, _ net.Addr, key ssh.PublicKey) error {
+func (t *hostKeyVerifier) check(_ string, _ net.Addr, key ssh.PublicKey) error {
 	plain := key
 	cert, certified := key.(*ssh.Certificate)
 	if certified {
@@ -101,37 +100,37 @@ func (t *trust) check(_ string, _ net.Addr, key ssh.PublicKey) error {
 		return t.refuse(fmt.Errorf("the host key %s is revoked by %s", ssh.FingerprintSHA256(plain), line.where),
 			"find out why it was revoked before anything else; give the host a new key")
 	}
-	var wrong error // with its certificate
+	var certErr error // why the certificate was rejected
 	if certified {
-		if wrong = t.checkCertificate(cert); wrong == nil {
-			return t.contradicted(plain)
+		if certErr = t.checkCertificate(cert); certErr == nil {
+			return t.checkAttestation(plain)
 		}
 		if _, bad := t.all.revokes(cert.SignatureKey); bad {
-			return wrong
+			return certErr
 		}
 	}
-	for _, k := range t.keys { // as in ssh, also of a host whose certificate is of no use
+	for _, k := range t.keys { // like ssh, fall back to the plain key if the certificate is invalid
 		if sameKey(k.key, plain) {
-			return t.contradicted(plain)
+			return t.checkAttestation(plain)
 		}
 	}
 	if len(t.keys) == 0 && t.attested.has(plain) {
 		return nil
 	}
-	if wrong != nil {
-		return wrong
+	if certErr != nil {
+		return certErr
 	}
 	return t.mismatch(key)
 }
 
-func (t *trust) checkCertificate(cert *ssh.Certificate) error {
+func (t *hostKeyVerifier) checkCertificate(cert *ssh.Certificate) error {
 	checker := ssh.CertChecker{
 		IsHostAuthority: func(k ssh.PublicKey, _ string) bool {
 			return slices.ContainsFunc(t.authorities, func(a knownKey) bool { return sameKey(a.key, k) })
 		},
 		IsRevoked: func(c *ssh.Certificate) bool { _, bad := t.all.revokes(c.SignatureKey); return bad },
 	}
-	fix := fmt.Sprintf("sign the host's key anew with the authority, for one of the names %s", strings.Join(bare(t.hop.keyNames), ", "))
+	fix := fmt.Sprintf("sign the host's key again with the CA, for one of the names %s", strings.Join(principals(t.hop.keyNames), ", "))
 	if cert.CertType != ssh.HostCert {
 		return t.refuse(errors.New("the host shows a user's certificate as its own"), fix)
 	}
@@ -139,7 +138,7 @@ func (t *trust) checkCertificate(cert *ssh.Certificate) error {
 		return t.refuse(fmt.Errorf("the host's certificate is signed by %s, which is no @cert-authority for it",
 			ssh.FingerprintSHA256(cert.SignatureKey)), fix)
 	}
-	names := bare(t.hop.keyNames)
+	names := principals(t.hop.keyNames)
 	name := names[0]
 	if i := slices.IndexFunc(names, func(n string) bool { return slices.Contains(cert.ValidPrincipals, n) }); i >= 0 {
 		name = names[i]
@@ -150,31 +149,31 @@ func (t *trust) checkCertificate(cert *ssh.Certificate) error {
 	return nil
 }
 
-// mismatch is the error for a key that is not a known one.
-func (t *trust) mismatch(key ssh.PublicKey) error {
+// mismatch returns the error for an unknown or changed host key.
+func (t *hostKeyVerifier) mismatch(key ssh.PublicKey) error {
 	seen := ssh.FingerprintSHA256(key)
 	if len(t.keys) == 0 {
 		unknown := "its host key is not known"
 		if len(t.authorities) > 0 {
 			unknown += ", and it has no certificate of the @cert-authority for it"
 		}
-		if err := t.contradicted(bareKey(key)); err != nil {
+		if err := t.checkAttestation(bareKey(key)); err != nil {
 			return err
 		}
-		return t.refuse(fmt.Errorf("%s: it shows %s %s%s", unknown, key.Type(), seen, t.attested.silence()), t.addCommand(key))
+		return t.refuse(fmt.Errorf("%s: it shows %s %s%s", unknown, key.Type(), seen, t.attested.missingNote()), t.addCommand(key))
 	}
 	var known, where []string
 	for _, k := range t.keys {
 		known, where = append(known, k.key.Type()+" "+ssh.FingerprintSHA256(k.key)), append(where, k.where)
 	}
-	err := fmt.Errorf("its host key has CHANGED: known is %s, it shows %s %s%s", strings.Join(known, ", "), key.Type(), seen, t.attested.agrees(bareKey(key)))
-	return t.refuse(err, fmt.Sprintf("if the machine was not reinstalled, somebody may be listening in: stop here. If it was, remove %s, then: %s",
+	err := fmt.Errorf("its host key has CHANGED: known is %s, it shows %s %s%s", strings.Join(known, ", "), key.Type(), seen, t.attested.matchNote(bareKey(key)))
+	return t.refuse(err, fmt.Sprintf("if the machine was not reinstalled, this may be a man-in-the-middle attack: stop here. If it was, remove %s, then: %s",
 		strings.Join(where, ", "), t.addCommand(key)))
 }
 
-// addCommand makes the key known, exactly as it is to be typed: the very key whose
-// fingerprint was compared, not one that is fetched anew.
-func (t *trust) addCommand(key ssh.PublicKey) string {
+// addCommand returns instructions for trusting the key. The command contains the key itself, because fetching it again could
+// yield a different key from the one whose fingerprint was compared.
+func (t *hostKeyVerifier) addCommand(key ssh.PublicKey) string {
 	if t.hop.HostKey != "" {
 		return "compare the fingerprint with the host's console and correct host_key in the inventory"
 	}
@@ -187,11 +186,11 @@ func (t *trust) addCommand(key ssh.PublicKey) string {
 		fileType(key), host.Quote(line), file)
 }
 
-func (t *trust) refuse(err error, fix string) error {
+func (t *hostKeyVerifier) refuse(err error, fix string) error {
 	return &host.AuthError{Host: t.hop.Name, Err: err, Fix: fix}
 }
 
-// fileType is what the files of a type of host key are called by.
+// fileType returns the key type as it appears in /etc/ssh/ssh_host_TYPE_key.
 func fileType(k ssh.PublicKey) string {
 	switch k.Type() {
 	case ssh.KeyAlgoED25519:
@@ -202,8 +201,8 @@ func fileType(k ssh.PublicKey) string {
 	return "ecdsa"
 }
 
-// bare are names without ports: what a certificate is made out to.
-func bare(names []string) []string {
+// principals returns the names without ports, as they appear in certificates.
+func principals(names []string) []string {
 	all := make([]string, len(names))
 	for i, n := range names {
 		all[i] = withoutPort(n)

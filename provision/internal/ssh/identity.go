@@ -13,19 +13,17 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// identities are the keys to try at one hop, and what was found out on the way,
-// for the error if none of them is taken.
+// identities holds the keys to try at one hop, and notes for the error message if none is accepted.
 type identities struct {
 	signers []ssh.Signer
-	asked   int // of the signers, that the host was asked about
+	asked   int // how many signers were offered to the host
 	notes   []string
 	agent   net.Conn      // open while authenticating
-	wanted  *lockedSigner // that the host takes, once it is opened
-	locked  []string      // files that nobody can be asked about
+	wanted  *encryptedKey // an encrypted key that the host would accept
+	locked  []string      // encrypted files that were skipped because prompting is not possible
 }
 
-// offered are the signers as they are given to x/crypto, which tells nobody how many of
-// them the host has heard of when it hangs up.
+// offered wraps the signers to count how many are offered to the host, which x/crypto does not report.
 func (i *identities) offered() []ssh.Signer {
 	all := make([]ssh.Signer, len(i.signers))
 	for n, s := range i.signers {
@@ -45,8 +43,8 @@ func (i *identities) offered() []ssh.Signer {
 	return all
 }
 
-// The signers as they are offered. x/crypto wants a public key just before it asks the
-// host about it, and takes from a signer's methods what it can sign.
+// Counting wrappers for signers. x/crypto calls PublicKey just before it offers a key. It selects algorithms by the interfaces
+// that a signer implements, so each interface needs its own wrapper.
 type (
 	offeredMulti struct {
 		ssh.MultiAlgorithmSigner
@@ -76,9 +74,8 @@ func (i *identities) note(format string, args ...any) {
 	i.notes = append(i.notes, fmt.Sprintf(format, args...))
 }
 
-// findIdentities gathers keys in ssh's order: identity files, by the agent where
-// it holds them, and then, unless IdentitiesOnly, what else the agent has. With
-// ssh's default files the agent comes first.
+// findIdentities collects keys in ssh's order: the identity files, then the agent's other keys unless IdentitiesOnly is set. If
+// no identity file is configured, the agent's keys come before the default files.
 func findIdentities(ctx context.Context, h *hop, o Options) (*identities, error) {
 	ids := &identities{}
 	held := ids.askAgent(ctx, h.agentSocket)
@@ -95,7 +92,7 @@ func findIdentities(ctx context.Context, h *hop, o Options) (*identities, error)
 		files = append(files, s...)
 	}
 	var rest []ssh.Signer
-	if !h.onlyThese {
+	if !h.identitiesOnly {
 		rest = held
 	}
 	if h.explicit {
@@ -129,8 +126,8 @@ func (i *identities) askAgent(ctx context.Context, socket string) []ssh.Signer {
 	return signers
 }
 
-// load reads an identity file. An encrypted one is left to the agent if that
-// holds it; else it is opened once a host has said that it takes the key.
+// load reads an identity file. For an encrypted key it uses the agent if possible, and otherwise defers decryption until a host
+// accepts the key.
 func (i *identities) load(file string, held []ssh.Signer, o Options) ([]ssh.Signer, error) {
 	text, err := o.Files.read(file)
 	if err != nil {
@@ -143,13 +140,13 @@ func (i *identities) load(file string, held []ssh.Signer, o Options) ([]ssh.Sign
 		if public == nil {
 			public = readPublic(file+".pub", o)
 		}
-		if s := holding(held, public); s != nil {
+		if s := findSigner(held, public); s != nil {
 			return []ssh.Signer{s}, nil
 		}
-		signer, err = i.unopened(file, text, public, o), nil
+		signer, err = i.encryptedSigner(file, text, public, o), nil
 	}
 	if err != nil {
-		return byAgent(file, held, o, fmt.Errorf("%s is no private key that can be read, and ssh-agent does not hold its key: %w", file, err))
+		return byAgent(file, held, o, fmt.Errorf("%s is not a readable private key, and ssh-agent does not hold its key: %w", file, err))
 	}
 	if signer == nil {
 		return nil, nil
@@ -163,29 +160,28 @@ func (i *identities) load(file string, held []ssh.Signer, o Options) ([]ssh.Sign
 	return signers, nil
 }
 
-// unopened is the key of an encrypted file that no agent holds; nil when it is of
-// no use.
-func (i *identities) unopened(file string, text []byte, public ssh.PublicKey, o Options) ssh.Signer {
-	if s := o.Keys.opened(file); s != nil {
+// encryptedSigner returns a signer for an encrypted key that the agent does not hold, or nil if the key cannot be used.
+func (i *identities) encryptedSigner(file string, text []byte, public ssh.PublicKey, o Options) ssh.Signer {
+	if s := o.Keys.decrypted(file); s != nil {
 		return s
 	}
 	switch {
 	case o.Passphrase == nil:
 		i.locked = append(i.locked, file)
-		i.note("%s is encrypted, ssh-agent does not hold it, and there is nobody to ask for its passphrase", file)
-	case public == nil: // an old format, which does not tell
-		i.note("%s is encrypted and does not say which key it is: `ssh-keygen -y -f %s > %s.pub` tells it", file, file, file)
+		i.note("%s is encrypted, ssh-agent does not hold it, and drover cannot prompt for its passphrase", file)
+	case public == nil: // an old format that also encrypts the public key
+		i.note("%s is encrypted and has no public key file: create it with `ssh-keygen -y -f %s > %s.pub`", file, file, file)
 	default:
-		return &lockedSigner{public: public, file: file, text: text, wanted: func(s *lockedSigner) { i.wanted = s }}
+		return &encryptedKey{public: public, file: file, text: text, wanted: func(s *encryptedKey) { i.wanted = s }}
 	}
 	return nil
 }
 
-// byAgent is an identity file that only names a key of the agent's: a public key, or one
-// whose private half is in a security key. It gives err when the agent does not hold it.
+// byAgent returns the agent's signer for an identity file without a usable private key, such as a public key or a hardware key.
+// It returns err if the agent does not hold the key.
 func byAgent(file string, held []ssh.Signer, o Options, err error) ([]ssh.Signer, error) {
 	for _, name := range []string{file, file + ".pub"} {
-		if s := holding(held, readPublic(name, o)); s != nil {
+		if s := findSigner(held, readPublic(name, o)); s != nil {
 			return []ssh.Signer{s}, nil
 		}
 	}
@@ -204,7 +200,7 @@ func readPublic(file string, o Options) ssh.PublicKey {
 	return key
 }
 
-func holding(signers []ssh.Signer, key ssh.PublicKey) ssh.Signer {
+func findSigner(signers []ssh.Signer, key ssh.PublicKey) ssh.Signer {
 	for _, s := range signers {
 		if key != nil && sameKey(s.PublicKey(), key) {
 			return s
@@ -217,7 +213,7 @@ func distinct(lists ...[]ssh.Signer) []ssh.Signer {
 	var all []ssh.Signer
 	for _, l := range lists {
 		for _, s := range l {
-			if holding(all, s.PublicKey()) == nil {
+			if findSigner(all, s.PublicKey()) == nil {
 				all = append(all, s)
 			}
 		}

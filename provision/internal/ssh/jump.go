@@ -14,15 +14,15 @@ type Jumps struct {
 	closed bool
 }
 
-// jump is a connection, or the attempt at one that others wait for.
+// jump is a connection to a jump host. ready is closed when dialing has finished.
 type jump struct {
 	ready chan struct{}
 	link  *link
 	err   error
 }
 
-// through is the way to what is behind h.
-func (j *Jumps) through(h *hop, o Options) way {
+// through returns the transport to hosts behind h.
+func (j *Jumps) through(h *hop, o Options) transport {
 	return func(ctx context.Context) (dialer, error) {
 		l, err := j.link(ctx, h, o)
 		if err != nil {
@@ -42,10 +42,10 @@ func (j *Jumps) link(ctx context.Context, h *hop, o Options) (*link, error) {
 		if j.open == nil {
 			j.open = map[string]*jump{}
 		}
-		one, found := j.open[h.keyed()]
+		one, found := j.open[h.cacheKey()]
 		if !found {
 			one = &jump{ready: make(chan struct{})}
-			j.open[h.keyed()] = one
+			j.open[h.cacheKey()] = one
 		}
 		j.mu.Unlock()
 		if !found {
@@ -57,7 +57,7 @@ func (j *Jumps) link(ctx context.Context, h *hop, o Options) (*link, error) {
 			return nil, context.Cause(ctx)
 		}
 		if found && ctx.Err() == nil && errors.Is(one.err, context.Canceled) {
-			continue // somebody else gave up on it; this caller has not
+			continue // the caller that dialed was canceled, but this one was not
 		}
 		return one.link, one.err
 	}
@@ -84,7 +84,7 @@ func (j *Jumps) start(ctx context.Context, h *hop, o Options, one *jump) {
 	}()
 }
 
-func (j *Jumps) before(h *hop, o Options) way {
+func (j *Jumps) before(h *hop, o Options) transport {
 	if h.via == nil {
 		return direct
 	}
@@ -94,8 +94,8 @@ func (j *Jumps) before(h *hop, o Options) way {
 func (j *Jumps) forget(h *hop, one *jump) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.open[h.keyed()] == one {
-		delete(j.open, h.keyed())
+	if j.open[h.cacheKey()] == one {
+		delete(j.open, h.cacheKey())
 	}
 }
 

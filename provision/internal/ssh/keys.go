@@ -11,49 +11,47 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// Keys remembers the identity files that were opened with their passphrase, for
-// all hosts of a run: each is asked for and decrypted once, which is slow by
-// design. The zero value is ready.
+// Keys caches decrypted identity files for all hosts of a run, so that each passphrase is prompted for once and the slow
+// decryption happens once. The zero value is ready to use.
 type Keys struct {
 	mu    sync.Mutex
-	files map[string]*lockedFile
+	files map[string]*encryptedFile
 }
 
-// lockedFile is an encrypted identity file, opened or not.
-type lockedFile struct {
-	asking sync.Mutex // held while somebody is asked; others then take the outcome
+// encryptedFile is the decryption state of an identity file.
+type encryptedFile struct {
+	asking sync.Mutex // held during the prompt; other callers reuse its result
 
 	mu     sync.Mutex
 	signer ssh.Signer
-	err    error // why it will not be opened
+	err    error // why decryption failed
 }
 
-func (k *Keys) file(name string) *lockedFile {
+func (k *Keys) file(name string) *encryptedFile {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.files == nil {
-		k.files = map[string]*lockedFile{}
+		k.files = map[string]*encryptedFile{}
 	}
 	if k.files[name] == nil {
-		k.files[name] = &lockedFile{}
+		k.files[name] = &encryptedFile{}
 	}
 	return k.files[name]
 }
 
-// opened is the key of a file that somebody has opened, else nil. It does not wait
-// for whoever is at it.
-func (k *Keys) opened(name string) ssh.Signer {
+// decrypted returns the decrypted key of a file, or nil. It does not wait for a prompt in progress.
+func (k *Keys) decrypted(name string) ssh.Signer {
 	f := k.file(name)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.signer
 }
 
-// passphrases is how many are tried before a key is given up, as ssh does.
-const passphrases = 3
+// maxPassphraseAttempts is the number of prompts per key, as in ssh.
+const maxPassphraseAttempts = 3
 
-// open asks for the passphrase of a key, unless that was done.
-func (k *Keys) open(ctx context.Context, key *lockedSigner, ask func(context.Context, string) ([]byte, error)) error {
+// decrypt prompts for a key's passphrase and decrypts the key, unless that has been tried already.
+func (k *Keys) decrypt(ctx context.Context, key *encryptedKey, ask func(context.Context, string) ([]byte, error)) error {
 	f := k.file(key.file)
 	f.asking.Lock()
 	defer f.asking.Unlock()
@@ -72,34 +70,33 @@ func (k *Keys) open(ctx context.Context, key *lockedSigner, ask func(context.Con
 	return err
 }
 
-// lockedSigner is an encrypted key whose passphrase was not asked for yet. When a
-// host takes the key, its signature fails and it says that it is wanted: while
-// somebody types there is to be no connection that ends for want of patience.
-type lockedSigner struct {
+// encryptedKey stands in for a key that is still encrypted. When a host accepts the key, signing calls wanted and fails. The
+// prompt then happens outside the handshake, which could time out while the operator types.
+type encryptedKey struct {
 	public ssh.PublicKey
 	file   string
 	text   []byte
-	wanted func(*lockedSigner)
+	wanted func(*encryptedKey)
 }
 
 var errLocked = errors.New("its passphrase was not asked for yet")
 
-// PublicKey is what the host is asked about.
-func (s *lockedSigner) PublicKey() ssh.PublicKey { return s.public }
+// PublicKey returns the key to offer to the host.
+func (s *encryptedKey) PublicKey() ssh.PublicKey { return s.public }
 
 // Sign fails.
-func (s *lockedSigner) Sign(rand io.Reader, data []byte) (*ssh.Signature, error) {
+func (s *encryptedKey) Sign(rand io.Reader, data []byte) (*ssh.Signature, error) {
 	return s.SignWithAlgorithm(rand, data, "")
 }
 
 // SignWithAlgorithm fails.
-func (s *lockedSigner) SignWithAlgorithm(io.Reader, []byte, string) (*ssh.Signature, error) {
+func (s *encryptedKey) SignWithAlgorithm(io.Reader, []byte, string) (*ssh.Signature, error) {
 	s.wanted(s)
 	return nil, errLocked
 }
 
-func (s *lockedSigner) decrypt(ctx context.Context, ask func(context.Context, string) ([]byte, error)) (ssh.Signer, error) {
-	for range passphrases {
+func (s *encryptedKey) decrypt(ctx context.Context, ask func(context.Context, string) ([]byte, error)) (ssh.Signer, error) {
+	for range maxPassphraseAttempts {
 		phrase, err := ask(ctx, s.file)
 		if err != nil {
 			return nil, fmt.Errorf("the passphrase of %s: %w", s.file, err)
@@ -112,5 +109,5 @@ func (s *lockedSigner) decrypt(ctx context.Context, ask func(context.Context, st
 			return nil, fmt.Errorf("opening %s: %w", s.file, err)
 		}
 	}
-	return nil, fmt.Errorf("opening %s: %d passphrases were wrong", s.file, passphrases)
+	return nil, fmt.Errorf("opening %s: %d passphrases were wrong", s.file, maxPassphraseAttempts)
 }

@@ -45,7 +45,7 @@ func TestEncryptedKey(t *testing.T) {
 		"right at last":     {asker: &asker{answers: []string{"", "wrong", "open sesame"}}, asked: 3},
 		"wrong":             {asker: &asker{answers: []string{"wrong"}}, asked: 3, words: []string{"opening " + file, "3 passphrases were wrong", "ssh-add " + file}},
 		"no answer":         {asker: &asker{answers: []string{""}, err: errors.New("hung up")}, asked: 1, words: []string{file, "hung up"}},
-		"nobody to ask":     {words: []string{"root is not let in", file + " is encrypted", "nobody to ask", "ssh-add " + file, "terminal"}},
+		"nobody to ask":     {words: []string{"root could not authenticate", file + " is encrypted", "cannot prompt", "ssh-add " + file, "terminal"}},
 		"held by an agent":  {asker: &asker{answers: []string{"wrong"}}, held: true},
 		"held, none to ask": {held: true},
 	} {
@@ -141,7 +141,7 @@ func TestPassphraseOfUselessKey(t *testing.T) {
 	o := bare(t)
 	o.Passphrase = a.ask
 	_, err := ssh.Dial(context.Background(), target, o)
-	wantAuthError(t, err, "not let in")
+	wantAuthError(t, err, "could not authenticate")
 	if a.asked != nil {
 		t.Error("asked")
 	}
@@ -161,5 +161,5 @@ func TestEncryptedKeyOfTheOldFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := ssh.Dial(context.Background(), target, o)
-	wantAuthError(t, err, "does not say which key it is", "ssh-keygen -y")
+	wantAuthError(t, err, "has no public key file", "ssh-keygen -y")
 }

@@ -23,16 +23,13 @@ type knownKey struct {
 	hashed *hashedName
 }
 
-// knownKeys are the lines of known_hosts files.
+// knownKeys holds the entries of known_hosts files.
 //
-// x/crypto's knownhosts package is not enough here: it cannot list what it
-// knows, which is needed to offer only the algorithms known for a host, takes
-// the plain key of an authority for a host's own, and fails as a whole on a
-// single line it does not understand, which ssh skips.
+// x/crypto's knownhosts package is not enough here. It cannot list a host's keys, which is needed to offer only their algorithms.
+// It accepts a CA's key as a host key. And it rejects a whole file for one line that ssh would skip.
 type knownKeys struct {
-	// lines are hosts' own keys. Those that name hosts by plain words are found by
-	// them, because with a thousand hosts a file has a thousand lines, and each
-	// host is looked up; patterns and hashes have to be tried.
+	// lines holds the host keys. plain indexes them by literal host name, which keeps lookups fast in large fleets. patterns lists
+	// the lines with wildcards or hashes, which must be tried one by one.
 	lines    []knownKey
 	plain    map[string][]int
 	patterns []int
@@ -54,7 +51,7 @@ func readKnownHosts(names []string, read func(string) ([]byte, error)) (*knownKe
 		for i, line := range bytes.Split(text, []byte("\n")) {
 			marker, hosts, key, _, _, err := ssh.ParseKnownHosts(line)
 			if err != nil {
-				continue // as ssh does: a comment, or a key type of another time
+				continue // like ssh, skip comments and unsupported key types
 			}
 			all.add(knownKey{marker, hosts, key, fmt.Sprintf("%s:%d", f, i+1), parseHash(hosts)})
 		}
@@ -86,8 +83,8 @@ func (k *knownKeys) add(line knownKey) {
 	}
 }
 
-// keysOf are the keys of a host under the first of its names that has any: an
-// old entry for its address does not speak for a host known by name.
+// keysOf returns the keys for the first name that has any, so that a stale entry for an address is not used for a host that is
+// known by name.
 func (k *knownKeys) keysOf(names []string) []knownKey {
 	for _, n := range names {
 		at := slices.Clone(k.plain[strings.ToLower(n)])
@@ -109,8 +106,7 @@ func (k *knownKeys) keysOf(names []string) []knownKey {
 	return nil
 }
 
-// authoritiesOf are the authorities that may speak for a host. A port is not
-// part of what they vouch for: `@cert-authority *.example.net` holds for all.
+// authoritiesOf returns the CAs for a host. `@cert-authority *.example.net` applies to all ports.
 func (k *knownKeys) authoritiesOf(names []string) []knownKey {
 	var found []knownKey
 	for _, line := range k.authorities {
@@ -124,7 +120,7 @@ func (k *knownKeys) authoritiesOf(names []string) []knownKey {
 	return found
 }
 
-// revokes is the line that revokes a key, whatever host it names, as in ssh.
+// revokes returns the @revoked line for a key, regardless of its host pattern.
 func (k *knownKeys) revokes(key ssh.PublicKey) (knownKey, bool) {
 	for _, line := range k.revoked {
 		if sameKey(line.key, key) {
@@ -141,16 +137,14 @@ func (l knownKey) matches(name string) bool {
 	return matchList(l.hosts, name)
 }
 
-// hashedName is a host's name of which a line tells only HMAC-SHA1(salt, name). Such
-// lines are tried one by one for each host, a million times for a thousand hosts in a
-// file of a thousand lines, so what does not depend on the name is worked out once:
-// the key's two blocks, which the hashes begin with.
+// hashedName is a hashed host name: HMAC-SHA1(salt, name). Every hashed line is tried for every host, a million times for a
+// thousand hosts, so the padded HMAC keys are computed in advance.
 type hashedName struct {
 	inner, outer [sha1.BlockSize]byte
 	sum          [sha1.Size]byte
 }
 
-// parseHash reads |1|salt|sum; nil when there is none that can be read.
+// parseHash parses |1|salt|sum. It returns nil for anything else.
 func parseHash(hosts []string) *hashedName {
 	if len(hosts) != 1 {
 		return nil
@@ -179,14 +173,14 @@ func parseHash(hosts []string) *hashedName {
 	return &h
 }
 
-// is reports whether it is that name.
+// is reports whether the name has this hash.
 func (h *hashedName) is(name string) bool {
 	if h == nil {
 		return false
 	}
-	var room [3 * sha1.BlockSize]byte // for most names without an allocation
-	inner := sha1.Sum(append(append(room[:0], h.inner[:]...), name...))
-	return sha1.Sum(append(append(room[:0], h.outer[:]...), inner[:]...)) == h.sum
+	var buf [3 * sha1.BlockSize]byte // for most names without an allocation
+	inner := sha1.Sum(append(append(buf[:0], h.inner[:]...), name...))
+	return sha1.Sum(append(append(buf[:0], h.outer[:]...), inner[:]...)) == h.sum
 }
 
 // keyNames are the names, in known_hosts' form, under which a host's key may be
@@ -198,7 +192,7 @@ func keyNames(alias string, port int, names ...string) []string {
 	var all []string
 	seen := map[string]bool{"": true}
 	for _, n := range names {
-		n = strings.ToLower(n) // ssh does; hashes make it matter
+		n = strings.ToLower(n) // as ssh does; hashes are case-sensitive
 		if seen[n] {
 			continue
 		}

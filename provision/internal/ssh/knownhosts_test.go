@@ -81,7 +81,7 @@ func TestAlgorithms(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.knownHosts = []string{file}
-	known, err := trustOf(context.Background(), h, Options{})
+	known, err := newHostKeyVerifier(context.Background(), h, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestAlgorithms(t *testing.T) {
 		t.Errorf("%s", got)
 	}
 	h.keyNames = []string{"stranger"}
-	if known, err = trustOf(context.Background(), h, Options{}); err != nil || strings.Contains(strings.Join(known.algorithms(), " "), "cert") {
+	if known, err = newHostKeyVerifier(context.Background(), h, Options{}); err != nil || strings.Contains(strings.Join(known.algorithms(), " "), "cert") {
 		t.Errorf("%v %v: nobody can check a stranger's certificate", known.algorithms(), err)
 	}
 }

@@ -10,13 +10,13 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// link is an authenticated connection that knows why it ended.
+// link is an authenticated SSH connection that records why it ended.
 type link struct {
 	*ssh.Client
 	wire    *wire
-	hostKey ssh.PublicKey // that was verified
+	hostKey ssh.PublicKey // the verified host key
 	done    chan struct{} // closed when it has ended
-	used    atomic.Int64  // sessions that it has opened or asks for
+	used    atomic.Int64  // sessions opened or being opened
 
 	mu    sync.Mutex
 	cause error
@@ -33,7 +33,7 @@ func newLink(c *ssh.Client, w *wire, key ssh.PublicKey, o Options) *link {
 	return l
 }
 
-// fail ends the connection; the first reason is the one that counts.
+// fail closes the connection. Only the first cause is kept.
 func (l *link) fail(why error) {
 	l.mu.Lock()
 	if l.cause == nil {
@@ -44,8 +44,8 @@ func (l *link) fail(why error) {
 	l.wire.Close()
 }
 
-// why is the reason of an end, nil while the connection lives.
-func (l *link) why() error {
+// err returns why the connection ended, or nil while it is open.
+func (l *link) err() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.cause == nil && l.wire.broken.Load() {
@@ -54,11 +54,11 @@ func (l *link) why() error {
 	return l.cause
 }
 
-// errNoRoom is a connection on which the host opens no further session.
-var errNoRoom = errors.New("the host opens no further session on this connection (MaxSessions)")
+// errMaxSessions means that the connection has reached sshd's MaxSessions.
+var errMaxSessions = errors.New("the host opens no further session on this connection (MaxSessions)")
 
-// session opens one. sshd tells nobody how many it allows on a connection; on one that has
-// none at all, another reason than their number has to be why it refuses.
+// session opens a session. sshd does not announce MaxSessions, so a rejection is attributed to that limit unless it is the
+// connection's first session.
 func (l *link) session() (*ssh.Session, error) {
 	l.used.Add(1)
 	s, err := l.NewSession()
@@ -67,14 +67,13 @@ func (l *link) session() (*ssh.Session, error) {
 	}
 	var refused *ssh.OpenChannelError
 	if others := l.used.Add(-1); others > 0 && errors.As(err, &refused) {
-		return nil, errNoRoom
+		return nil, errMaxSessions
 	}
 	return nil, err
 }
 
-// keepAlive ends a connection whose peer says nothing at all to `count` requests
-// in a row. Anything received is a sign of life: a reply may wait behind a
-// command's output.
+// keepAlive closes the connection after count intervals without any data from the peer. All received data counts, because a
+// keepalive reply may be queued behind a command's output.
 func (l *link) keepAlive(every time.Duration, count int) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()

@@ -7,41 +7,41 @@ import (
 	"sync/atomic"
 )
 
-// fence keeps what comes after a marker's line: what login shells, sudo and PAM
-// print before a command begins is not the command's.
-type fence struct {
-	marker  string // with its newline
-	prompt  string // sudo's, "" when it has none
-	text    bytes.Buffer
-	open    bool
-	prompts int
-	scanned int           // of text, for prompts
-	got     *atomic.Int64 // when not nil, the bytes that came
+// markedOutput collects a command's stdout or stderr. It drops everything up to the marker line, which is output of the login shell,
+// sudo and PAM, and watches that part for sudo's password prompt.
+type markedOutput struct {
+	marker   string // with its newline
+	prompt   string // sudo's password prompt; empty for passwordless sudo
+	text     bytes.Buffer
+	started  bool
+	prompts  int
+	scanned  int           // bytes of text already searched for prompts
+	received *atomic.Int64 // if set, counts received bytes
 
-	opened  func()       // at the marker
-	lead    string       // of the line that line is told
-	line    func(string) // when not nil, is told the rest of the first line after it that begins with lead
-	asked   func()       // at the first prompt
-	refused func()       // at a second prompt: the password was wrong
+	onStart         func()       // called at the marker
+	linePrefix      string       // selects the line for onLine
+	onLine          func(string) // if set, receives the rest of the first output line with linePrefix
+	onPrompt        func()       // called at the first prompt
+	onWrongPassword func()       // called at the second prompt: the password was wrong
 }
 
-func (f *fence) Write(b []byte) (int, error) {
-	if f.text.Len() == 0 && len(b) == chunk { // more comes: a buffer that doubles is copied each time
-		f.text.Grow(most)
+func (f *markedOutput) Write(b []byte) (int, error) {
+	if f.text.Len() == 0 && len(b) == readSize { // more will follow: avoid growing the buffer repeatedly
+		f.text.Grow(maxBufferSize)
 	}
 	f.text.Write(b)
-	if f.got != nil {
-		f.got.Add(int64(len(b)))
+	if f.received != nil {
+		f.received.Add(int64(len(b)))
 	}
-	if f.open {
-		f.tell()
+	if f.started {
+		f.notifyLine()
 		return len(b), nil
 	}
 	if at := bytes.Index(f.text.Bytes(), []byte(f.marker)); at >= 0 {
 		f.text.Next(at + len(f.marker))
-		f.open = true
-		f.opened()
-		f.tell()
+		f.started = true
+		f.onStart()
+		f.notifyLine()
 		return len(b), nil
 	}
 	for f.prompt != "" {
@@ -52,30 +52,29 @@ func (f *fence) Write(b []byte) (int, error) {
 		f.scanned += at + len(f.prompt)
 		switch f.prompts++; f.prompts {
 		case 1:
-			f.asked()
+			f.onPrompt()
 		case 2:
-			f.refused()
+			f.onWrongPassword()
 		}
 	}
 	return len(b), nil
 }
 
-// chunk is how much of an output is read at once, and most how much of an input is
-// sent: most commands say and are told little, and of a thousand hosts each has one
-// under way.
+// Buffer sizes for reading output and sending input. They are small because most commands transfer little, and thousands run at
+// once.
 const (
-	chunk = 4 << 10
-	most  = 32 << 10
+	readSize      = 4 << 10
+	maxBufferSize = 32 << 10
 )
 
-// ReadFrom reads all that comes, with less room than io.Copy would take.
-func (f *fence) ReadFrom(r io.Reader) (int64, error) {
+// ReadFrom reads until EOF with a smaller buffer than io.Copy would allocate.
+func (f *markedOutput) ReadFrom(r io.Reader) (int64, error) {
 	var all int64
-	for room := make([]byte, chunk); ; {
-		n, err := r.Read(room)
+	for buf := make([]byte, readSize); ; {
+		n, err := r.Read(buf)
 		all += int64(n)
 		if n > 0 {
-			_, _ = f.Write(room[:n]) // it never fails
+			_, _ = f.Write(buf[:n]) // it never fails
 		}
 		if err == io.EOF {
 			return all, nil
@@ -86,32 +85,31 @@ func (f *fence) ReadFrom(r io.Reader) (int64, error) {
 	}
 }
 
-// room is what it takes to send an input.
-func room(input io.Reader) []byte {
+// inputBuffer returns a copy buffer that is no larger than the input needs.
+func inputBuffer(input io.Reader) []byte {
 	if sized, ok := input.(interface{ Len() int }); ok {
-		return make([]byte, min(max(sized.Len(), 1), most))
+		return make([]byte, min(max(sized.Len(), 1), maxBufferSize))
 	}
-	return make([]byte, most)
+	return make([]byte, maxBufferSize)
 }
 
-// tell passes the line that is waited for on, once, when it is whole. What comes
-// before it some shell has printed.
-func (f *fence) tell() {
-	if f.line == nil {
+// notifyLine calls onLine once, when the line with linePrefix is complete. Earlier lines are ignored.
+func (f *markedOutput) notifyLine() {
+	if f.onLine == nil {
 		return
 	}
 	for text := range strings.Lines(f.text.String()) {
-		rest, ours := strings.CutPrefix(text, f.lead)
+		rest, ours := strings.CutPrefix(text, f.linePrefix)
 		if line, whole := strings.CutSuffix(rest, "\n"); ours && whole {
-			f.line(line)
-			f.line = nil
+			f.onLine(line)
+			f.onLine = nil
 			return
 		}
 	}
 }
 
-// said is everything without our own prompts.
-func (f *fence) said() string {
+// withoutPrompts returns the collected text without sudo's password prompts.
+func (f *markedOutput) withoutPrompts() string {
 	if f.prompt == "" {
 		return f.text.String()
 	}

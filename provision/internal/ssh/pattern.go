@@ -2,8 +2,7 @@ package ssh
 
 import "strings"
 
-// matchList is ssh's pattern list: some pattern matches, and none that begins
-// with `!` does.
+// matchList evaluates an ssh pattern list: at least one pattern must match, and no pattern negated with `!`.
 func matchList(patterns []string, s string) bool {
 	found := false
 	for _, p := range patterns {
@@ -19,7 +18,7 @@ func matchList(patterns []string, s string) bool {
 	return found
 }
 
-// matchOne matches `*` and `?`, letters of either case, as ssh does.
+// matchOne matches a pattern with `*` and `?`, ignoring case, as ssh does.
 func matchOne(pattern, s string) bool {
 	pattern, s = strings.ToLower(pattern), strings.ToLower(s)
 	p, i := 0, 0

@@ -10,31 +10,29 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// sudoLimit is how long sudo may think about a password (LDAP, a delay after a
-// wrong one).
+// sudoLimit is how long sudo may take to check a password, including LDAP and the delay after a wrong one.
 const sudoLimit = 30 * time.Second
 
-// process is a command under way.
+// process is a running remote command.
 type process struct {
 	invocation
 	password string
 	stdin    io.Reader
-	out, err fence
+	out, err markedOutput
 	asked    chan struct{} // sudo wants the password
 	started  chan struct{} // root has printed the marker
 	refused  chan struct{} // sudo asks a second time
 	ended    chan struct{}
-	sendErr  error           // of reading stdin; read after run
-	hold     <-chan struct{} // when not nil, stdin ends only after it was closed
+	sendErr  error           // the error from reading stdin; valid after run
+	hold     <-chan struct{} // if set, stdin stays open until this is closed
 	moved    *traffic
 	canceler
 }
 
-// traffic counts a command's bytes while others may already look: a command that
-// was given up may still be at it.
+// traffic counts a command's bytes. The counters are atomic because a canceled command may still update them.
 type traffic struct{ sent, received atomic.Int64 }
 
-// canceler is how somebody else ends a session.
+// canceler lets another goroutine close a session.
 type canceler struct {
 	mu      sync.Mutex
 	session *ssh.Session
@@ -44,12 +42,12 @@ type canceler struct {
 func newProcess(v invocation, password string, stdin io.Reader) *process {
 	p := &process{invocation: v, password: password, stdin: stdin,
 		asked: make(chan struct{}), started: make(chan struct{}), refused: make(chan struct{}), ended: make(chan struct{})}
-	p.out = fence{marker: v.marker + "\n", opened: func() { close(p.started) }}
-	p.err = fence{marker: v.marker + "\n", opened: func() {}, prompt: v.prompt, asked: func() { close(p.asked) }, refused: func() { close(p.refused) }}
+	p.out = markedOutput{marker: v.marker + "\n", onStart: func() { close(p.started) }}
+	p.err = markedOutput{marker: v.marker + "\n", onStart: func() {}, prompt: v.prompt, onPrompt: func() { close(p.asked) }, onWrongPassword: func() { close(p.refused) }}
 	return p
 }
 
-// run returns what the session's end was. The fences are complete after it.
+// run runs the command in a new session and returns the session's error. Afterwards p.out and p.err are complete.
 func (p *process) run(l *link) error {
 	s, err := l.session()
 	if err != nil {
@@ -78,7 +76,7 @@ func (p *process) run(l *link) error {
 	return err
 }
 
-// adopt makes the session known to abort, unless that was faster.
+// adopt registers the session for abort. It returns false if abort was already called.
 func (l *canceler) adopt(s *ssh.Session) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,8 +84,7 @@ func (l *canceler) adopt(s *ssh.Session) bool {
 	return !l.aborted
 }
 
-// abort closes the session from another goroutine without waiting: the
-// connection may be the very thing that does not answer.
+// abort closes the session without waiting, because the connection itself may hang.
 func (l *canceler) abort() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,8 +94,8 @@ func (l *canceler) abort() {
 	}
 }
 
-// authenticate gives sudo the password when it asks for it, and no sooner: what nobody
-// asked for is input, which sudo may log. It is true when the command has begun.
+// authenticate sends the password when sudo prompts for it. Without a prompt it would be ordinary input, which sudo may log. It
+// reports whether the command has started.
 func (p *process) authenticate(in io.Writer) bool {
 	slow := time.NewTimer(sudoLimit)
 	defer slow.Stop()
@@ -112,7 +109,7 @@ func (p *process) authenticate(in io.Writer) bool {
 		case <-p.started:
 			_, err := io.WriteString(in, p.marker+"\n")
 			return err == nil
-		case <-p.refused: // closing stdin ends sudo's patience
+		case <-p.refused: // sudo exits when stdin is closed
 			return false
 		case <-slow.C:
 			return false
@@ -138,18 +135,18 @@ func (p *process) feed(s *ssh.Session, in io.WriteCloser) {
 		return
 	}
 	from := &source{Reader: p.stdin, n: &p.moved.sent}
-	if _, err := io.CopyBuffer(in, from, room(p.stdin)); err != nil && from.err != nil {
-		// The command may take the end for the whole; its outcome is not ours to tell.
+	if _, err := io.CopyBuffer(in, from, inputBuffer(p.stdin)); err != nil && from.err != nil {
+		// The command may treat the truncated input as complete, so its result cannot be trusted.
 		p.sendErr = from.err
 		s.Close()
 	}
 }
 
-// source remembers a reader's own error, to tell it from the writer's.
+// source records a reader's error, to distinguish it from the writer's after io.Copy.
 type source struct {
 	io.Reader
 	err error
-	n   *atomic.Int64 // when not nil, what was read
+	n   *atomic.Int64 // if set, counts the bytes read
 }
 
 func (s *source) Read(b []byte) (int, error) {

@@ -8,15 +8,15 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// Reached is how a host was reached: what an inventory needs to say, to get there again
-// without the name it was reached by.
+// Reached describes the server of a connection, with the values that an inventory needs to connect to it without an ssh_config
+// alias.
 type Reached struct {
-	Address netip.Addr // of the machine; invalid behind a jump host, where it is not known here
+	Address netip.Addr // invalid if the host is behind a jump host
 	Port    int
-	HostKey string // that was verified, in the form in which an inventory pins it
+	HostKey string // the verified key, in the format of host_key in the inventory
 }
 
-// Reached is how this connection was made.
+// Reached returns the address, port and host key of the server.
 func (c *Conn) Reached() Reached {
 	r := Reached{Port: c.hop.Port, HostKey: strings.TrimSpace(string(ssh.MarshalAuthorizedKey(bareKey(c.link.hostKey))))}
 	if at, ok := c.link.RemoteAddr().(*net.TCPAddr); ok && c.hop.via == nil {

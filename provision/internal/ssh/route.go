@@ -10,31 +10,30 @@ import (
 	"strings"
 )
 
-// hop is one SSH server on the way, with everything that is needed to connect
-// to it.
+// hop is an SSH server, either the target or a jump host, with its resolved connection settings.
 type hop struct {
-	Target               // Name, User, Port and Address are settled
-	keyNames    []string // what known_hosts may call it
-	knownHosts  []string // files; the first is where a key would be added
-	identities  []string // files, in the order to try
-	explicit    bool     // identities were asked for, not ssh's default ones
-	onlyThese   bool     // IdentitiesOnly
-	agentSocket string   // "none": no agent
-	via         *hop     // the jump host before this one
+	Target                  // Name, User, Port and Address are resolved
+	keyNames       []string // names to look up in known_hosts
+	knownHosts     []string // files; the first is where a key would be added
+	identities     []string // files, in the order to try
+	explicit       bool     // identities are configured, not ssh's defaults
+	identitiesOnly bool     // IdentitiesOnly
+	agentSocket    string   // "none": no agent
+	via            *hop     // the jump host before this one
 }
 
 func (h *hop) addr() string { return net.JoinHostPort(h.Address, strconv.Itoa(h.Port)) }
 
-// keyed tells one hop from another for sharing connections.
-func (h *hop) keyed() string {
+// cacheKey returns the key under which connections to the hop are shared.
+func (h *hop) cacheKey() string {
 	id := h.User + "@" + h.addr() + " " + strings.Join(h.identities, ",")
 	if h.via != nil {
-		id += " via " + h.via.keyed()
+		id += " via " + h.via.cacheKey()
 	}
 	return id
 }
 
-// route settles a target from the inventory, ssh_config and ssh's defaults.
+// route resolves a target's settings from the inventory, ssh_config and ssh's defaults.
 func route(t Target, o Options) (*hop, error) {
 	if t.Name == "" {
 		t.Name = t.Address
@@ -42,12 +41,12 @@ func route(t Target, o Options) (*hop, error) {
 	if t.Address == "" {
 		t.Address = t.Name
 	}
-	return settle(t, o, 0)
+	return resolve(t, o, 0)
 }
 
-func settle(t Target, o Options, depth int) (*hop, error) {
+func resolve(t Target, o Options, depth int) (*hop, error) {
 	if depth > 8 {
-		return nil, errors.New("ProxyJump: more than 8 jump hosts in a row, or a circle of them")
+		return nil, errors.New("ProxyJump: more than 8 jump hosts in a row, or a loop")
 	}
 	conf, alias, err := configFor(t, o)
 	if err != nil {
@@ -77,8 +76,8 @@ func settle(t Target, o Options, depth int) (*hop, error) {
 		'h': h.Address, 'n': alias, 'r': h.User, 'u': local.Username, 'd': o.Home, 'p': strconv.Itoa(h.Port),
 	})
 	h.keyNames = keyNames(conf.get("hostkeyalias"), h.Port, t.Name, h.Address, inventoryAddress)
-	h.settleFiles(conf, expand, o)
-	if err := h.settleJump(conf, o, depth); err != nil {
+	h.resolveFiles(conf, expand, o)
+	if err := h.resolveJump(conf, o, depth); err != nil {
 		return nil, err
 	}
 	return h, nil
@@ -94,7 +93,7 @@ func configFor(t Target, o Options) (*configReader, string, error) {
 	return conf, t.Address, err
 }
 
-func (h *hop) settleFiles(conf *configReader, expand func(string) string, o Options) {
+func (h *hop) resolveFiles(conf *configReader, expand func(string) string, o Options) {
 	known := conf.values["userknownhostsfile"]
 	if known == nil {
 		known = []string{"~/.ssh/known_hosts", "~/.ssh/known_hosts2"}
@@ -112,7 +111,7 @@ func (h *hop) settleFiles(conf *configReader, expand func(string) string, o Opti
 		h.knownHosts = []string{expand(h.KnownHosts)}
 	}
 
-	h.onlyThese = strings.EqualFold(conf.get("identitiesonly"), "yes")
+	h.identitiesOnly = strings.EqualFold(conf.get("identitiesonly"), "yes")
 	for _, f := range conf.values["identityfile"] {
 		if f != "none" {
 			h.identities, h.explicit = append(h.identities, expand(f)), true
@@ -137,9 +136,8 @@ func (h *hop) settleFiles(conf *configReader, expand func(string) string, o Opti
 	}
 }
 
-// settleJump fills via. The jump hosts have settings of their own in ssh_config;
-// the inventory's ssh settings are those of the cluster's hosts, not theirs.
-func (h *hop) settleJump(conf *configReader, o Options, depth int) error {
+// resolveJump sets h.via. Jump hosts take their settings from ssh_config only; the inventory's ssh settings do not apply to them.
+func (h *hop) resolveJump(conf *configReader, o Options, depth int) error {
 	if c := conf.get("proxycommand"); c != "" && c != "none" && h.Jump == "" {
 		return fmt.Errorf("ssh_config sets ProxyCommand for %s, which drover does not run: use ProxyJump", h.Name)
 	}
@@ -156,9 +154,9 @@ func (h *hop) settleJump(conf *configReader, o Options, depth int) error {
 			return err
 		}
 		if i > 0 {
-			t.Jump = "none" // its way is through the one before it
+			t.Jump = "none" // it is reached through the previous jump host
 		}
-		next, err := settle(t, o, depth+1)
+		next, err := resolve(t, o, depth+1)
 		if err != nil {
 			return fmt.Errorf("jump host %s: %w", one, err)
 		}

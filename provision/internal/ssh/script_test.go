@@ -183,19 +183,19 @@ func TestWriteScriptAndWhatIsThere(t *testing.T) {
 
 func TestFenceInPieces(t *testing.T) {
 	opened, asked, refused := 0, 0, 0
-	f := fence{marker: "drover-1\n", prompt: "drover-1-password:", opened: func() { opened++ }, asked: func() { asked++ }, refused: func() { refused++ }}
+	f := markedOutput{marker: "drover-1\n", prompt: "drover-1-password:", onStart: func() { opened++ }, onPrompt: func() { asked++ }, onWrongPassword: func() { refused++ }}
 	for _, b := range []byte("lecture\ndrover-1-password:drover-1\nout drover-1\n") {
 		f.Write([]byte{b})
 	}
 	if got := f.text.String(); got != "out drover-1\n" || opened != 1 || asked != 1 || refused != 0 {
 		t.Errorf("%q, opened %d, asked %d, refused %d", got, opened, asked, refused)
 	}
-	f = fence{marker: "drover-1\n", prompt: "drover-1-password:", opened: func() { opened++ }, asked: func() { asked++ }, refused: func() { refused++ }}
+	f = markedOutput{marker: "drover-1\n", prompt: "drover-1-password:", onStart: func() { opened++ }, onPrompt: func() { asked++ }, onWrongPassword: func() { refused++ }}
 	for _, b := range []byte("drover-1-password:Sorry\ndrover-1-password:Sorry\ndrover-1-password:") {
 		f.Write([]byte{b})
 	}
-	if refused != 1 || f.said() != "Sorry\nSorry\n" {
-		t.Errorf("refused %d, said %q", refused, f.said())
+	if refused != 1 || f.withoutPrompts() != "Sorry\nSorry\n" {
+		t.Errorf("refused %d, said %q", refused, f.withoutPrompts())
 	}
 }
 

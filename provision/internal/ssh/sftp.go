@@ -14,20 +14,17 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// inFlight is how many of a file's packets of 32 KiB are on their way at once:
-// what OpenSSH's window of 2 MiB holds.
+// inFlight is the number of concurrent 32 KiB write requests. They fill OpenSSH's window of 2 MiB.
 const inFlight = 64
 
-// transfer is one file on its way over SFTP, in a session of its own: one that
-// hangs spoils no other.
+// transfer is one SFTP upload. It has its own session, so that a stalled upload does not affect others.
 type transfer struct {
 	canceler
 	moved atomic.Int64 // bytes of the session in both directions
-	from  source       // read after run
+	from  source       // its error is valid after run
 }
 
-// send writes a new file as the user. It fails when nothing moves for a while,
-// however much has moved before: a slow link is not a broken one.
+// send creates a file as the login user. It times out only when the transfer stalls, so that slow links work.
 func (c *Conn) send(ctx context.Context, op, path string, content host.Content) (err error) {
 	begin := time.Now()
 	t := &transfer{from: source{Reader: io.NewSectionReader(content, 0, content.Size)}}
@@ -46,10 +43,10 @@ func (c *Conn) send(ctx context.Context, op, path string, content host.Content) 
 	for {
 		select {
 		case err := <-done:
-			if errors.Is(err, errNoRoom) {
-				return c.elsewhere(ctx, op, func(other *Conn) error { return other.send(ctx, op, path, content) })
+			if errors.Is(err, errMaxSessions) {
+				return c.withOverflow(ctx, op, func(other *Conn) error { return other.send(ctx, op, path, content) })
 			}
-			return c.sent(t, op, err)
+			return c.transferError(t, op, err)
 		case <-ctx.Done():
 			t.abort()
 			return c.unreachable(op, context.Cause(ctx))
@@ -64,27 +61,27 @@ func (c *Conn) send(ctx context.Context, op, path string, content host.Content) 
 	}
 }
 
-// sent tells who is to blame for how a transfer ended.
-func (c *Conn) sent(t *transfer, op string, err error) error {
+// transferError attributes a transfer's error to the source, the connection or the server.
+func (c *Conn) transferError(t *transfer, op string, err error) error {
 	var none noSFTP
 	var status *sftp.StatusError
 	switch {
 	case err == nil:
 		return nil
 	case t.from.err != nil:
-		return fmt.Errorf("%s: %s: reading what to send: %w", c.hop.Name, op, t.from.err)
-	case c.link.why() != nil:
-		return c.unreachable(op, c.link.why())
+		return fmt.Errorf("%s: %s: reading the input: %w", c.hop.Name, op, t.from.err)
+	case c.link.err() != nil:
+		return c.unreachable(op, c.link.err())
 	case errors.As(err, &none):
 		return &host.NoSFTPError{Host: c.hop.Name, Err: none.error}
 	case errors.As(err, &status) && status.FxCode() == sftp.ErrSSHFxFailure:
-		// The protocol has no word for a full disk; it is what this mostly means.
+		// SFTP has no status for a full disk, which is the usual cause of this generic failure.
 		return fmt.Errorf("%s: %s: %w: is there room for it?", c.hop.Name, op, err)
 	}
 	return fmt.Errorf("%s: %s: %w", c.hop.Name, op, err)
 }
 
-// noSFTP is a session in which no SFTP is spoken.
+// noSFTP means that the SFTP subsystem could not be started.
 type noSFTP struct{ error }
 
 func (e noSFTP) Unwrap() error { return e.error }
@@ -100,18 +97,18 @@ func (t *transfer) run(l *link, path string) error {
 	}
 	in, err1 := s.StdinPipe()
 	out, err2 := s.StdoutPipe()
-	said, err3 := s.StderrPipe()
+	stderr, err3 := s.StderrPipe()
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
-	go io.Copy(io.Discard, said) // unread, it would use the session's window up
+	go io.Copy(io.Discard, stderr) // unread data would exhaust the session's window
 	if err := s.RequestSubsystem("sftp"); err != nil {
 		return noSFTP{err}
 	}
 	client, err := sftp.NewClientPipe(counted{out, nil, &t.moved}, counted{nil, in, &t.moved},
 		sftp.UseConcurrentWrites(true), sftp.MaxConcurrentRequestsPerFile(inFlight))
 	if err != nil {
-		return noSFTP{fmt.Errorf("what answers there speaks another language (does the user's shell print something when it starts?): %w", err)}
+		return noSFTP{fmt.Errorf("the reply is not SFTP (does the user's shell print something when it starts?): %w", err)}
 	}
 	defer client.Close()
 	f, err := client.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL)
@@ -124,8 +121,8 @@ func (t *transfer) run(l *link, path string) error {
 	return f.Close()
 }
 
-// counted counts what passes. An answer to each packet comes back, so a session
-// in which nothing is counted is one in which nothing arrives.
+// counted counts bytes in both directions. The server acknowledges each packet, so an unchanged count means that the transfer has
+// stalled.
 type counted struct {
 	io.Reader
 	io.WriteCloser

@@ -242,7 +242,7 @@ func (r *realHost) refuses(t *testing.T, known string) {
 	target := r.target("root", known)
 	target.IdentityFile = newKey(t).file(t)
 	_, err := ssh.Dial(context.Background(), target, o)
-	wantAuthError(t, err, "root is not let in")
+	wantAuthError(t, err, "root could not authenticate")
 
 	o.AgentSocket = runAgent(t, newKey(t), r.key)
 	target.IdentityFile = ""
@@ -285,7 +285,7 @@ func realCancel(t *testing.T, c *ssh.Writer, first string) {
 	t.Helper()
 	script := first + "setsid sleep 4242 & sleep 4242 & while :; do sleep 4242; done"
 	_, err := c.Run(context.Background(), host.Cmd{Argv: []string{"sh", "-c", script}, Limit: 2 * time.Second})
-	wantUnreachable(t, err, "no end within 2s", "it was stopped")
+	wantUnreachable(t, err, "timed out after 2s", "it was stopped")
 	// Who was killed is there until the kernel has come to it.
 	for end := time.Now().Add(10 * time.Second); ; time.Sleep(20 * time.Millisecond) {
 		res, err := c.Probe(context.Background(), run("sh", "-c", "cat /proc/[0-9]*/cmdline | tr '\\0' ' ' | grep -c '[s]leep 4242'"))

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Become is how root is reached on a host.
+// Become is the method of becoming root on a host.
 type Become string
 
 // BecomeNone means that the SSH user is root.
@@ -16,9 +16,8 @@ const (
 	BecomeSudo Become = "sudo"
 )
 
-// Target is a host to connect to. What is empty is looked up in ssh_config under
-// the host's name when a block other than `Host *` is meant for it, else under
-// its address; then ssh's defaults apply.
+// Target is a host to connect to. Empty fields come from ssh_config, then from ssh's defaults. ssh_config is evaluated for Name
+// if a block other than `Host *` matches it, and otherwise for Address.
 type Target struct {
 	Name    string // in the inventory
 	Address string // in the inventory; a HostName in ssh_config overrides it
@@ -34,25 +33,24 @@ type Target struct {
 	// SudoPassword gives sudo's password; nil means that sudo must not ask. It is sent when
 	// sudo asks for it, and only then.
 	SudoPassword func(ctx context.Context) (string, error)
-	// Attested tells the host's keys by another source than files; nil when there is
-	// none. It is not asked about a host whose key is pinned.
+	// Attested returns the host's keys from a source such as PuppetDB. It may be nil, and is not called if HostKey is set.
 	Attested func(ctx context.Context) Attestation
-	// Watch is told what is waited for, and again with all that the host says, from
-	// many goroutines; may be nil.
+	// Watch is called when the phase changes and whenever data arrives from the host. It must be safe for concurrent use, and may be
+	// nil.
 	Watch func(Phase)
 }
 
-// Phase is what is waited for on the way to a host.
+// Phase says what a connection is waiting for.
 type Phase int
 
 // The phases.
 const (
-	Preparing Phase = iota // something on this side: a jump host, a passphrase
-	Calling                // the host's kernel, to take the connection
-	Talking                // the host's next word
+	Preparing Phase = iota // not the host itself: a jump host, a passphrase or a backoff
+	Dialing                // the TCP connection
+	Reading                // data from the host
 )
 
-func (t Target) tell(p Phase) {
+func (t Target) notify(p Phase) {
 	if t.Watch != nil {
 		t.Watch(p)
 	}
@@ -63,34 +61,32 @@ type Options struct {
 	// ConfigFiles replace ~/.ssh/config and /etc/ssh/ssh_config, as `ssh -F` does.
 	// Unlike those they have to exist.
 	ConfigFiles []string
-	// Home is the user's home; when empty $HOME, and where that is not set, as Puppet
-	// runs things, the one that the system knows.
+	// Home is the user's home directory. It defaults to $HOME or, if that is unset as under Puppet, to the user database.
 	Home string
-	// AgentSocket is the agent's; $SSH_AUTH_SOCK when empty, "none" for no agent.
+	// AgentSocket is the socket of ssh-agent. It defaults to $SSH_AUTH_SOCK; "none" disables the agent.
 	AgentSocket string
-	// Passphrase opens an encrypted identity file; nil when there is nobody to ask.
-	// It is asked only when a host takes that key and no agent holds it, and again
-	// when the answer was wrong. It may take its time, and may be called at the same
-	// time for several files.
+	// Passphrase prompts for the passphrase of an identity file; nil disables prompting. It is called only when a host accepts a key
+	// that the agent does not hold, and again after a wrong answer. It may block, and may be called concurrently for different
+	// files.
 	Passphrase func(ctx context.Context, file string) ([]byte, error)
-	// Keys remembers the files that were opened; nil lets each host ask anew.
+	// Keys caches decrypted keys. If it is nil, each host prompts again.
 	Keys *Keys
 
-	DialTimeout       time.Duration // of connecting to one hop and authenticating; 20 s when 0
-	BusyTimeout       time.Duration // of a host that takes no connection for now; a minute when 0
+	DialTimeout       time.Duration // for connecting and authenticating to one hop; 20 s when 0
+	BusyTimeout       time.Duration // how long to retry a busy sshd; a minute when 0
 	KeepAliveInterval time.Duration // 15 s when 0
 	KeepAliveCount    int           // silent intervals until a connection is dead; 3 when 0
-	StallTimeout      time.Duration // an upload has failed when nothing moves for so long; 60 s when 0
+	StallTimeout      time.Duration // how long an upload may make no progress; 60 s when 0
 
-	// Files are read once by all who share them; nil reads them for each host.
+	// Files caches local SSH files. If it is nil, they are read for each host.
 	Files *Files
 	// Jumps shares the connections to jump hosts; nil gives each host its own.
 	Jumps *Jumps
-	// Trace is told of every command when it has ended.
+	// Trace is called after every command.
 	Trace func(Trace)
 }
 
-// Trace is one command that ended. It holds no secrets.
+// Trace describes a finished command. It holds no secrets.
 type Trace struct {
 	Host  string
 	Cmd   string
@@ -103,7 +99,7 @@ type Trace struct {
 	Sent, Received int64
 }
 
-func (o Options) filled() Options {
+func (o Options) withDefaults() Options {
 	if o.Home == "" {
 		o.Home = os.Getenv("HOME")
 	}

@@ -15,12 +15,12 @@ import (
 // DialContext connects to an address as the host sees it, through the
 // connection: a net.Conn for HTTP and gRPC clients.
 func (c *Conn) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
-	far, err := c.link.DialContext(ctx, network, addr)
+	remote, err := c.link.DialContext(ctx, network, addr)
 	op := fmt.Sprintf("opening a tunnel to %s", addr)
 	var refused *ssh.OpenChannelError
 	switch {
 	case err == nil:
-		return newTunnel(far, addr), nil
+		return newTunnel(remote, addr), nil
 	case errors.As(err, &refused):
 		err := &host.TunnelError{Forbidden: refused.Reason == ssh.Prohibited, Said: refused.Message}
 		if !err.Forbidden {
@@ -28,8 +28,8 @@ func (c *Conn) DialContext(ctx context.Context, network, addr string) (net.Conn,
 		}
 		return nil, &host.UnreachableError{Host: c.hop.Name, Op: op, Err: err, Lost: true,
 			Fix: fmt.Sprintf("write `AllowTcpForwarding local` into its sshd_config, at least for %s, and reload sshd", c.hop.User)}
-	case c.link.why() != nil:
-		return nil, c.unreachable(op, c.link.why())
+	case c.link.err() != nil:
+		return nil, c.unreachable(op, c.link.err())
 	case ctx.Err() != nil:
 		return nil, c.unreachable(op, context.Cause(ctx))
 	}
@@ -44,17 +44,17 @@ type tunnel struct {
 	addr tunnelAddr
 }
 
-func newTunnel(far net.Conn, addr string) net.Conn {
-	near, inner := net.Pipe()
+func newTunnel(remote net.Conn, addr string) net.Conn {
+	local, inner := net.Pipe()
 	go func() {
-		io.Copy(far, inner)
-		far.Close()
+		io.Copy(remote, inner)
+		remote.Close()
 	}()
 	go func() {
-		io.Copy(inner, far)
+		io.Copy(inner, remote)
 		inner.Close()
 	}()
-	return &tunnel{Conn: near, addr: tunnelAddr(addr)}
+	return &tunnel{Conn: local, addr: tunnelAddr(addr)}
 }
 
 func (t *tunnel) LocalAddr() net.Addr  { return tunnelAddr("ssh") }

@@ -9,16 +9,13 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// stagedWord begins the line on which a host names the directory: a shell may have
-// printed others before it.
-const stagedWord = "drover-staged: "
+// stagedPrefix starts the output line that names the staging directory. A shell may print other lines first.
+const stagedPrefix = "drover-staged: "
 
-// stage makes a directory beside a file, private to the user that is to send the
-// file's content there, and removes it when stdin ends: at our word, or because
-// the connection was cut. What a host that lost its power kept of an earlier one
-// is swept first. Nobody but root can put another directory in its place, as the
-// parent is root's.
-const stage = `: drover-stage; set -eu; umask 077
+// stageScript creates a staging directory next to the destination, private to the login user, and removes it when stdin is closed or
+// the connection breaks. It first removes staging directories left by a power loss. The parent belongs to root, so only root can
+// replace the directory.
+const stageScript = `: drover-stage; set -eu; umask 077
 dst=$1 user=$2
 dir=${dst%/*}; dir=${dir:-/}
 old=$dir/.drover-stage.${dst##*/}
@@ -28,14 +25,13 @@ stage=$(mktemp -d -- "$old.XXXXXXXXXX")
 trap 'rm -rf -- "$stage"' EXIT
 trap 'exit 74' HUP INT TERM PIPE
 chown -- "$user" "$stage"
-echo "` + stagedWord + `$stage"
+echo "` + stagedPrefix + `$stage"
 cat > /dev/null`
 
-// place gives what was sent its name. The user may still hold the sent file open,
-// so root copies it and judges the copy; and has taken the directory first, so
-// that no name in it changes any more. What the user may have put there besides
-// is never written to: mktemp makes the copy anew.
-const place = `: drover-place; set -eu; umask 077
+// placeScript moves an uploaded file to its destination. Root first takes ownership of the staging directory, so that its entries
+// cannot change. The login user may still have the file open, so root copies it and verifies the copy. mktemp creates the copy,
+// so root never writes to a file that the user prepared.
+const placeScript = `: drover-place; set -eu; umask 077
 stage=$1 dst=$2 mode=$3 owner=$4 size=$5 sum=$6
 chown -- "$(id -u)" "$stage"
 sent=$stage/sent
@@ -52,18 +48,16 @@ sync -- "$copy"
 mv -fT -- "$copy" "$dst"`
 
 const (
-	// keepLimit is only a last resort: the directory goes with the upload, and that
-	// ends by itself when nothing moves.
-	keepLimit = 24 * time.Hour
-	// placeLimit bounds the host's own copying and digesting.
+	// stageLimit bounds the life of a staging directory. It is a last resort: a stalled upload ends much earlier.
+	stageLimit = 24 * time.Hour
+	// placeLimit bounds copying and hashing on the host.
 	placeLimit = 10 * time.Minute
 )
 
-// Upload sends a file over SFTP into a directory of its own, from which root puts
-// it into place: SFTP works as the user, who is not root. A connection sends one
-// file at a time; more would only share its bandwidth, and sshd counts sessions.
+// Upload sends a file over SFTP to a staging directory, because SFTP runs as the login user. Root then moves it into place. A
+// connection uploads one file at a time: more would share the same bandwidth and use up sessions.
 func (w *Writer) Upload(ctx context.Context, path string, content host.Content, meta host.FileMeta) error {
-	if err := w.named(path); err != nil {
+	if err := w.checkPath(path); err != nil {
 		return err
 	}
 	select {
@@ -72,24 +66,23 @@ func (w *Writer) Upload(ctx context.Context, path string, content host.Content, 
 	case <-ctx.Done():
 		return w.unreachable("waiting to upload "+path, context.Cause(ctx))
 	}
-	return w.staged(ctx, path, func(dir string) error {
+	return w.withStagingDir(ctx, path, func(dir string) error {
 		if err := w.send(ctx, "uploading "+path+" by way of "+dir, dir+"/sent", content); err != nil {
 			return err
 		}
-		argv := append([]string{"sh", "-c", place, "drover-place", dir, path}, attributes(meta, content.Size)...)
+		argv := append([]string{"sh", "-c", placeScript, "drover-place", dir, path}, attributes(meta, content.Size)...)
 		cmd := host.Cmd{Argv: append(argv, content.SHA256), Limit: placeLimit}
 		_, err := w.change(ctx, task{Cmd: cmd, text: "put " + host.Quote(path) + " into place"})
 		return err
 	})
 }
 
-// staged does something with a directory that the user may write to, and that is
-// gone afterwards whatever happens.
-func (w *Writer) staged(ctx context.Context, path string, use func(dir string) error) error {
+// withStagingDir calls use with a staging directory that the login user can write to. The directory is always removed afterwards.
+func (w *Writer) withStagingDir(ctx context.Context, path string, use func(dir string) error) error {
 	made, over, ended := make(chan string, 1), make(chan struct{}), make(chan error, 1)
 	keeper := task{
-		Cmd:  host.Cmd{Argv: []string{"sh", "-c", stage, "drover-stage", path, w.hop.User}, Limit: keepLimit},
-		text: "stage " + host.Quote(path), hold: over, lead: stagedWord, line: func(dir string) { made <- dir },
+		Cmd:  host.Cmd{Argv: []string{"sh", "-c", stageScript, "drover-stage", path, w.hop.User}, Limit: stageLimit},
+		text: "stage " + host.Quote(path), hold: over, linePrefix: stagedPrefix, onLine: func(dir string) { made <- dir },
 	}
 	kept, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -115,7 +108,7 @@ func (w *Writer) staged(ctx context.Context, path string, use func(dir string) e
 	defer stuck.Stop()
 	end := <-ended
 	var failed *host.ExitError
-	if err == nil || errors.As(end, &failed) { // else both were cut by the same
+	if err == nil || errors.As(end, &failed) { // otherwise both errors have the same cause
 		err = errors.Join(err, end)
 	}
 	return err

@@ -258,7 +258,7 @@ func TestUploadCannotRead(t *testing.T) {
 	if !errors.Is(err, broken) {
 		t.Fatal(err)
 	}
-	wantWords(t, err.Error(), "reading what to send")
+	wantWords(t, err.Error(), "reading the input")
 	wantOnly(t, h, "/opt")
 }
 

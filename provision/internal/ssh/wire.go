@@ -6,20 +6,19 @@ import (
 	"sync/atomic"
 )
 
-// Stats are what a connection has cost.
+// Stats counts the traffic and commands of a connection.
 type Stats struct {
 	Sent, Received int64 // bytes on the wire, encrypted
 	Execs          int64
 }
 
-// wire counts what goes over a connection and remembers that it broke, which it
-// knows before the sessions above it are told that they ended.
+// wire is a net.Conn that counts bytes and records I/O errors. It detects a broken connection before the SSH sessions on it do.
 type wire struct {
 	net.Conn
 	sent, received atomic.Int64
 	broken         atomic.Bool
-	heard          func() // with every read; may be nil
-	greeting       []byte // the first line that came, as far as it is kept
+	onRead         func() // called whenever data arrives; may be nil
+	greeting       []byte // the start of the server's output
 }
 
 func (w *wire) Read(b []byte) (int, error) {
@@ -28,8 +27,8 @@ func (w *wire) Read(b []byte) (int, error) {
 	if !w.greeted() {
 		w.greeting = append(w.greeting, b[:n]...)
 	}
-	if n > 0 && w.heard != nil {
-		w.heard()
+	if n > 0 && w.onRead != nil {
+		w.onRead()
 	}
 	if err != nil {
 		w.broken.Store(true)
@@ -37,13 +36,13 @@ func (w *wire) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// greeted is whether the first line is whole. It is before anybody else reads.
+// greeted reports whether the first line is complete. That happens before a second goroutine starts reading.
 func (w *wire) greeted() bool {
-	return len(w.greeting) >= mostGreeting || bytes.IndexByte(w.greeting, '\n') >= 0
+	return len(w.greeting) >= maxGreeting || bytes.IndexByte(w.greeting, '\n') >= 0
 }
 
-// mostGreeting is how long the line may be with which an SSH server begins.
-const mostGreeting = 255
+// maxGreeting is the maximum length of an SSH version line (RFC 4253).
+const maxGreeting = 255
 
 func (w *wire) Write(b []byte) (int, error) {
 	n, err := w.Conn.Write(b)

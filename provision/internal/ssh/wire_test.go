@@ -17,11 +17,11 @@ func TestBreakIsKnownAtOnce(t *testing.T) {
 		far.Close()
 	}()
 	b := make([]byte, 8)
-	if n, err := l.wire.Read(b); n != 3 || err != nil || l.why() != nil {
-		t.Fatalf("%d %v %v", n, err, l.why())
+	if n, err := l.wire.Read(b); n != 3 || err != nil || l.err() != nil {
+		t.Fatalf("%d %v %v", n, err, l.err())
 	}
-	if _, err := l.wire.Read(b); err == nil || l.why() == nil {
-		t.Errorf("%v %v", err, l.why())
+	if _, err := l.wire.Read(b); err == nil || l.err() == nil {
+		t.Errorf("%v %v", err, l.err())
 	}
 	if got := l.wire.received.Load(); got != 3 {
 		t.Errorf("received %d", got)

@@ -11,11 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// writeFiles replaces several files. Its arguments are how many, and then of each
-// the file, mode, owner and size; the contents come one after the other. A size
-// that is not reached is a connection that was cut: nothing is renamed then.
-// A new host gets fifty at once: each takes two programs, and all the rest is done
-// for all together.
+// writeFiles replaces several files. Its arguments are the number of files, then the path, mode, owner and size of each. stdin
+// holds the concatenated contents. If they are too short, the connection broke, and no file is replaced. A new host gets about
+// fifty files at once, so the script starts only two processes per file and batches the rest.
 const writeFiles = `: drover-write-files; set -eufC; umask 077
 count=$1; shift
 tmps= sizes= secret= open= roots= n=0 IFS='
@@ -67,17 +65,16 @@ func (w *Writer) WriteFiles(ctx context.Context, files []host.File) error {
 	return err
 }
 
-// WriteFilesThen replaces several files, and then runs a script that looks, with one
-// command.
-func (w *Writer) WriteFilesThen(ctx context.Context, files []host.File, look string) ([]byte, error) {
-	return w.writeFiles(ctx, files, writeFiles+"\n"+host.Then(look))
+// WriteFilesThen replaces several files and runs a probe script in the same command.
+func (w *Writer) WriteFilesThen(ctx context.Context, files []host.File, probe string) ([]byte, error) {
+	return w.writeFiles(ctx, files, writeFiles+"\n"+host.Then(probe))
 }
 
 func (w *Writer) writeFiles(ctx context.Context, files []host.File, script string) ([]byte, error) {
 	argv := []string{"sh", "-c", script, "drover-write-files", strconv.Itoa(len(files))}
 	contents, paths := make([]io.Reader, 0, len(files)), make([]string, 0, len(files))
 	for _, f := range files {
-		if err := w.named(f.Path); err != nil {
+		if err := w.checkPath(f.Path); err != nil {
 			return nil, err
 		}
 		argv = append(append(argv, f.Path), attributes(f.FileMeta, int64(len(f.Content)))...)
@@ -87,20 +84,20 @@ func (w *Writer) writeFiles(ctx context.Context, files []host.File, script strin
 	return res.Stdout, err
 }
 
-// WriteFile replaces a file as a whole, atomically, whatever is cut when.
+// WriteFile replaces a file atomically, even if the connection breaks.
 func (w *Writer) WriteFile(ctx context.Context, path string, content []byte, meta host.FileMeta) error {
 	return w.WriteFiles(ctx, []host.File{{Path: path, Content: content, FileMeta: meta}})
 }
 
-// named refuses what cannot be a file's name.
-func (c *Conn) named(path string) error {
+// checkPath returns an error unless path is the absolute path of a file.
+func (c *Conn) checkPath(path string) error {
 	if path == "" || path[0] != '/' || path[len(path)-1] == '/' {
 		return fmt.Errorf("%s: writing %q: not an absolute name of a file", c.hop.Name, path)
 	}
 	return nil
 }
 
-// attributes are mode, owner and size, as the scripts take them.
+// attributes formats mode, owner and size as script arguments.
 func attributes(meta host.FileMeta, size int64) []string {
 	return []string{fmt.Sprintf("%04o", meta.Mode.Perm()), or(meta.Owner, "root:root"), strconv.FormatInt(size, 10)}
 }

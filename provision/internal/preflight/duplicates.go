@@ -7,23 +7,23 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
-// What must be a host's own.
+// This file checks values that must be unique to a host.
 
-// twice tells of hosts that have the same of something. One that is judged is told
-// of; of two, the later. value is empty where a host is not to be compared.
-func (r round) twice(
-	value func(s subject) string, other func(Identity) string, tell func(s subject, value, first string) diag.Problem,
+// duplicates reports hosts that share a value. The problem is reported for the later host, or for the earlier one if only that is
+// being checked. Empty values are ignored.
+func (r checkInput) duplicates(
+	value func(s subject) string, other func(Identity) string, problem func(s subject, value, first string) diag.Problem,
 ) diag.Problems {
-	judged := map[string]subject{}
+	checked := map[string]subject{}
 	for _, s := range r.hosts {
-		judged[s.Name] = s
+		checked[s.Name] = s
 	}
 	first := map[string]string{} // value to host
 	var all diag.Problems
 	for _, h := range r.Cluster.Hosts() {
-		s, isJudged := judged[h.Name]
+		s, isChecked := checked[h.Name]
 		var v string
-		if isJudged {
+		if isChecked {
 			v = value(s)
 		} else {
 			v = other(r.Others[h.Name])
@@ -36,46 +36,46 @@ func (r round) twice(
 			first[v] = h.Name
 			continue
 		}
-		if !isJudged { // then the earlier one may be
-			if s, isJudged = judged[before]; !isJudged {
+		if !isChecked { // report the earlier host instead
+			if s, isChecked = checked[before]; !isChecked {
 				continue
 			}
 			before = h.Name
 		}
-		p := tell(s, v, before)
+		p := problem(s, v, before)
 		p.Host = s.Name
 		all = append(all, p)
 	}
 	return all
 }
 
-// incomparable is for what is known of judged hosts alone.
+// incomparable is for values that are known only for the checked hosts.
 func incomparable(Identity) string { return "" }
 
-const twinFix = "check that both addresses in the inventory are right; if they are, one machine was copied from the other: "
+const duplicateFix = "check that both addresses in the inventory are right; if they are, one machine was copied from the other: "
 
-func machineIDTwice(r round) diag.Problems {
-	return r.twice(
+func machineIDTwice(r checkInput) diag.Problems {
+	return r.duplicates(
 		func(s subject) string { return s.facts.MachineID },
 		func(i Identity) string { return i.MachineID },
 		func(_ subject, id, first string) diag.Problem {
 			return diag.Problem{
 				Measured: id, Wanted: "a machine-id of its own",
 				Summary: fmt.Sprintf("its machine-id %s is also that of %s: they are copies of one machine, or one machine with two addresses", id, first),
-				Fix:     twinFix + "remove /etc/machine-id and /var/lib/dbus/machine-id there, run systemd-machine-id-setup, and reboot",
+				Fix:     duplicateFix + "remove /etc/machine-id and /var/lib/dbus/machine-id there, run systemd-machine-id-setup, and reboot",
 			}
 		})
 }
 
-// productUUIDTwice compares machines. Containers that see their machine's UUID and
-// share its boot tell nothing by it.
-func productUUIDTwice(r round) diag.Problems {
+// productUUIDTwice reports machines with the same product UUID. It ignores hosts with the same boot ID, which are containers on
+// one machine.
+func productUUIDTwice(r checkInput) diag.Problems {
 	boots := map[string]string{}
 	for _, s := range r.hosts {
 		boots[s.Name] = s.facts.BootID
 	}
 	var all diag.Problems
-	for _, p := range r.twice(
+	for _, p := range r.duplicates(
 		func(s subject) string { return s.facts.ProductUUID },
 		incomparable,
 		func(s subject, id, first string) diag.Problem {
@@ -85,7 +85,7 @@ func productUUIDTwice(r round) diag.Problems {
 			return diag.Problem{
 				Measured: id, Wanted: "a product UUID of its own",
 				Summary: fmt.Sprintf("its product UUID %s is also that of %s: they are copies of one virtual machine", id, first),
-				Fix:     twinFix + "have the hypervisor give it a UUID of its own",
+				Fix:     duplicateFix + "have the hypervisor give it a UUID of its own",
 			}
 		}) {
 		if p.Summary != "" {
@@ -95,8 +95,8 @@ func productUUIDTwice(r round) diag.Problems {
 	return all
 }
 
-func macTwice(r round) diag.Problems {
-	return r.twice(
+func macTwice(r checkInput) diag.Problems {
+	return r.duplicates(
 		func(s subject) string {
 			i, _ := s.ownInterface()
 			return i.MAC
@@ -106,15 +106,15 @@ func macTwice(r round) diag.Problems {
 			i, _ := s.ownInterface()
 			return diag.Problem{
 				Measured: mac, Wanted: "a MAC address of its own",
-				Summary: fmt.Sprintf("its interface %s has the MAC address %s, which is also that of %s: a switch delivers what is for one to either", i.Name, mac, first),
-				Fix:     twinFix + "give its interface another MAC address",
+				Summary: fmt.Sprintf("its interface %s has the MAC address %s, which is also that of %s: a switch may deliver packets to the wrong host", i.Name, mac, first),
+				Fix:     duplicateFix + "give its interface another MAC address",
 				At:      s.Where.At("address").Ptr(),
 			}
 		})
 }
 
-func hostnameTwice(r round) diag.Problems {
-	return r.twice(
+func hostnameTwice(r checkInput) diag.Problems {
+	return r.duplicates(
 		func(s subject) string { return s.facts.Hostname },
 		func(i Identity) string { return i.Hostname },
 		func(s subject, name, first string) diag.Problem {
@@ -126,7 +126,7 @@ func hostnameTwice(r round) diag.Problems {
 		})
 }
 
-// ownInterface is the one that has the address the inventory gives.
+// ownInterface returns the interface that has the host's inventory address.
 func (s subject) ownInterface() (survey.Interface, bool) {
 	for _, i := range s.facts.Interfaces {
 		for _, a := range i.Addresses {

@@ -15,14 +15,14 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
-// What somebody else has already.
+// This file checks for ports, units and files that other software already uses.
 
-// port is one that a component listens on.
+// port is a port that a component listens on.
 type port struct {
-	number uint16
-	at     netip.Addr // unspecified: on all of the host's addresses
-	user   string
-	unit   string // drover's, that listens there; a pod's are the kubelet's
+	number    uint16
+	at        netip.Addr // unspecified: on all of the host's addresses
+	component string
+	unit      string // the unit that listens; the kubelet's for a pod
 }
 
 var (
@@ -30,7 +30,7 @@ var (
 	loopback   = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 )
 
-// ports are those that the host's components take.
+// ports returns the ports that the host's components need.
 func ports(c *inventory.Cluster, s subject) []port {
 	all := []port{
 		{manifests.KubeletPort(s.Kubelet.Config), everywhere, "the kubelet", manifests.KubeletUnit},
@@ -41,7 +41,7 @@ func ports(c *inventory.Cluster, s subject) []port {
 		{9099, loopback, "Calico's health check", manifests.KubeletUnit},
 	}
 	if c.Artifacts.FanOut {
-		all = append(all, port{uint16(c.Artifacts.FanOutPort), s.Address, "releases that hosts hand on", ""})
+		all = append(all, port{uint16(c.Artifacts.FanOutPort), s.Address, "downloads shared between hosts", ""})
 	}
 	if c.API.Endpoint == "" {
 		all = append(all, port{manifests.LoadBalancerPort, loopback, "the host's load balancer for the API", manifests.HAProxyUnit})
@@ -61,16 +61,16 @@ func ports(c *inventory.Cluster, s subject) []port {
 
 func portTaken(c *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
-	told := map[netip.AddrPort]bool{}
+	reported := map[netip.AddrPort]bool{}
 	for _, p := range ports(c, s) {
 		for _, l := range s.facts.Listeners {
-			if !clash(p, l.Address) || s.own(l) || s.ended(l, p) || passing(l) || told[l.Address] {
+			if !clash(p, l.Address) || s.own(l) || s.restarting(l, p) || isTemporary(l) || reported[l.Address] {
 				continue
 			}
-			told[l.Address] = true
+			reported[l.Address] = true
 			all = append(all, diag.Problem{
-				Measured: l.Holder(), Wanted: fmt.Sprintf("port %d free for %s", p.number, p.user),
-				Summary: fmt.Sprintf("port %d, for %s, is taken: %s listens on %s", p.number, p.user, l.Holder(), l.Address),
+				Measured: l.Holder(), Wanted: fmt.Sprintf("port %d free for %s", p.number, p.component),
+				Summary: fmt.Sprintf("port %d, for %s, is taken: %s listens on %s", p.number, p.component, l.Holder(), l.Address),
 				Fix:     fmt.Sprintf("have it listen on another port, or stop it (`systemctl disable --now %s`)", stoppable(l)),
 			})
 		}
@@ -78,27 +78,24 @@ func portTaken(c *inventory.Cluster, s subject) diag.Problems {
 	return all
 }
 
-// clash reports whether a socket keeps a component from its port.
+// clash reports whether a listening socket prevents binding the port.
 func clash(p port, taken netip.AddrPort) bool {
 	a := taken.Addr().Unmap()
 	return p.number == taken.Port() && (a == p.at || a.IsUnspecified() || p.at.IsUnspecified())
 }
 
-// own reports whether it is one of drover's components, or of the pods its kubelet
-// runs, that listens.
+// own reports whether the listener is one of drover's components or a pod of its kubelet.
 func (s subject) own(l survey.Listener) bool {
 	return strings.HasPrefix(l.Exe, "/opt/drover/") || s.ours(l.Unit) || l.Pod && s.ours(manifests.KubeletUnit)
 }
 
-// ended reports whether a socket whose holder could not be told is that of a program that
-// has just ended: one of drover's that does not come up and is started again and again.
-func (s subject) ended(l survey.Listener, p port) bool {
-	return l.Program == "" && slices.ContainsFunc(s.facts.Units, func(u survey.Unit) bool { return u.Name == p.unit && atWork(u) })
+// restarting reports whether a socket without a known process probably belonged to one of drover's units that is in a restart loop.
+func (s subject) restarting(l survey.Listener, p port) bool {
+	return l.Program == "" && slices.ContainsFunc(s.facts.Units, func(u survey.Unit) bool { return u.Name == p.unit && isActiveDroverUnit(u) })
 }
 
-// passing tells a listener of a preflight's, or of a run's that hands releases on: both
-// end by themselves.
-func passing(l survey.Listener) bool {
+// isTemporary reports whether drover started the listener temporarily, for a connectivity test or to share downloads.
+func isTemporary(l survey.Listener) bool {
 	return strings.HasPrefix(l.Unit, listener.UnitPrefix) || strings.HasPrefix(l.Unit, fanout.UnitPrefix)
 }
 
@@ -113,8 +110,7 @@ func stoppable(l survey.Listener) string {
 	return l.Unit
 }
 
-// Units of those who would do what drover's do. docker and a containerd of the
-// system's own share containerd's socket and directory.
+// Units that conflict with drover's. Docker and the distribution's containerd use the same containerd socket and directory.
 var (
 	kubelets = []string{
 		manifests.KubeletUnit, "k3s.service", "k3s-agent.service", "rke2-server.service", "rke2-agent.service",
@@ -125,12 +121,12 @@ var (
 	controlPlanes = []string{manifests.APIServerUnit, manifests.ControllerManagerUnit, manifests.SchedulerUnit, manifests.KubeProxyUnit}
 )
 
-// Units are those to look for.
+// Units returns the systemd units whose state the checks need.
 func Units() []string {
 	return slices.Concat(kubelets, runtimes, etcds, controlPlanes, []string{manifests.HAProxyUnit})
 }
 
-// foreign tells of units that run, or will at the next boot, and are not drover's.
+// foreign reports those of the named units that are running or enabled and that drover did not install.
 func foreign(s subject, names []string, what, fix string) diag.Problems {
 	var all diag.Problems
 	for _, u := range s.facts.Units {
@@ -151,10 +147,9 @@ func foreign(s subject, names []string, what, fix string) diag.Problems {
 	return all
 }
 
-const leave = "is it the machine you mean? If what runs there can go, take it out of its cluster, and `systemctl disable --now %s`"
+const foreignUnitFix = "is it the machine you mean? If what runs there can go, take it out of its cluster, and `systemctl disable --now %s`"
 
-// foreignCluster tells of a host that drover has made part of another cluster, which
-// apply refuses whatever is waived.
+// foreignCluster reports a host that belongs to another drover cluster. apply refuses such a host even with a waiver.
 func foreignCluster(c *inventory.Cluster, s subject) diag.Problems {
 	of := s.facts.Drove.Cluster
 	if of == "" || of == c.Name {
@@ -169,7 +164,7 @@ func foreignCluster(c *inventory.Cluster, s subject) diag.Problems {
 }
 
 func foreignKubelet(_ *inventory.Cluster, s subject) diag.Problems {
-	return foreign(s, kubelets, "a kubelet", leave)
+	return foreign(s, kubelets, "a kubelet", foreignUnitFix)
 }
 
 func foreignRuntime(_ *inventory.Cluster, s subject) diag.Problems {
@@ -180,7 +175,7 @@ func foreignEtcd(_ *inventory.Cluster, s subject) diag.Problems {
 	if s.Role != inventory.RoleMaster {
 		return nil
 	}
-	return foreign(s, etcds, "an etcd", leave)
+	return foreign(s, etcds, "an etcd", foreignUnitFix)
 }
 
 func foreignEtcdData(_ *inventory.Cluster, s subject) diag.Problems {
@@ -194,10 +189,10 @@ func foreignEtcdData(_ *inventory.Cluster, s subject) diag.Problems {
 	}}
 }
 
-// foreignKubernetes tells of another control plane. Keys alone may be what an
-// earlier run of drover's left when it was killed.
+// foreignKubernetes reports another Kubernetes installation. It ignores the pki directory, which an interrupted drover run may
+// have left.
 func foreignKubernetes(_ *inventory.Cluster, s subject) diag.Problems {
-	all := foreign(s, controlPlanes, "a component of Kubernetes", leave)
+	all := foreign(s, controlPlanes, "a component of Kubernetes", foreignUnitFix)
 	var files []string
 	for _, name := range s.facts.Left.Kubernetes {
 		if name != "pki" {
@@ -215,17 +210,17 @@ func foreignKubernetes(_ *inventory.Cluster, s subject) diag.Problems {
 	})
 }
 
-// calicosCNI is the file Calico writes. containerd takes the first by name.
-const calicosCNI = "10-calico.conflist"
+// calicoCNIConfig is Calico's CNI configuration file. containerd uses the first file in lexical order.
+const calicoCNIConfig = "10-calico.conflist"
 
 func foreignCNI(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	for _, name := range s.facts.Left.CNI {
-		p := diag.Problem{Severity: diag.Warning, Measured: name, Wanted: calicosCNI + " alone"}
+		p := diag.Problem{Severity: diag.Warning, Measured: name, Wanted: calicoCNIConfig + " alone"}
 		switch {
-		case name == calicosCNI && (s.facts.Drove.Began || s.member()):
+		case name == calicoCNIConfig && (s.facts.Drove.Began || s.member()):
 			continue
-		case name <= calicosCNI:
+		case name <= calicoCNIConfig:
 			p.Severity = diag.Error
 			p.Summary = fmt.Sprintf("/etc/cni/net.d has %s, and pods would get their network from it instead of from Calico", name)
 		default:
