@@ -130,7 +130,7 @@ func (s *Session) loadOf(ctx context.Context, facts []Facts) (*kube.Load, error)
 	var last error
 	for _, f := range facts {
 		h, _ := s.Cluster.Host(f.Host)
-		if !f.Drove.Member || h.Role != inventory.RoleMaster {
+		if !f.Drover.Member || h.Role != inventory.RoleMaster {
 			continue
 		}
 		keys, _, err := s.source().LookKeys(ctx, f.Host)

@@ -113,7 +113,7 @@ func claim(to catalog.Claims, r resource.Resource, c plan.Change) catalog.Claims
 func (s *Session) managedAhead(ctx context.Context, seen map[string]Facts) (map[string]preflight.Puppet, error) {
 	programs := map[string]string{}
 	for name, f := range seen {
-		if f.Puppet != "" && !f.Drove.Member {
+		if f.Puppet != "" && !f.Drover.Member {
 			programs[name] = f.Puppet
 		}
 	}

@@ -70,7 +70,7 @@ func capacityOfNew(v Survey) []CapacityCheck {
 	for _, f := range v.Facts {
 		h, _ := v.Cluster.Host(f.Host)
 		in.Hosts[f.Host] = hostFacts(h, f)
-		if f.Drove.Member {
+		if f.Drover.Member {
 			members[f.Host] = true
 		}
 	}
@@ -85,7 +85,7 @@ func capacityOfNew(v Survey) []CapacityCheck {
 // maybeSigned are the BIG-IPs whose sessions may have a password that the inventory does not
 // give, as far as that can be told without asking the cluster: where there is one.
 func maybeSigned(c *inventory.Cluster, seen []Facts) []string {
-	if !slices.ContainsFunc(seen, func(f Facts) bool { return f.Drove.Member }) {
+	if !slices.ContainsFunc(seen, func(f Facts) bool { return f.Drover.Member }) {
 		return nil
 	}
 	var names []string

@@ -20,7 +20,7 @@ func TestPreflightJudgesNewHosts(t *testing.T) {
 		}}
 		for i, name := range []string{"m1", "n1"} {
 			f := Facts{Host: name, CPUs: 1, Memory: 8 << 30, Swap: 1 << 30}
-			f.Drove.Member = test.members[i]
+			f.Drover.Member = test.members[i]
 			v.Facts = append(v.Facts, f)
 		}
 		got := []string{}

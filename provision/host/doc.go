@@ -1,10 +1,8 @@
-// Package host says what drover can do on a machine, and nothing about how it
-// gets there: the interfaces and errors that resources are written against and
-// that the SSH transport and the test fake implement.
+// Package host defines the interfaces and errors for running commands and writing files on a machine. Resources use them; the SSH
+// transport and the test fake implement them.
 //
-// Planning holds a Reader, which has no method that writes; only the engine
-// hands out a Writer. That is what makes a dry run one by type.
+// Planning only gets a Reader, which has no methods that write, so the types keep a dry run from changing a host.
 //
-// Output is what scripts print that look at a host. It is complete or an error, so that what
-// was not reported is never taken for absent.
+// Output parses what probe scripts print. Incomplete output is an error, so that something unreported is never mistaken for
+// absent.
 package host

@@ -14,14 +14,14 @@ import (
 // string: the transport quotes it. A script goes to `sh -s` as Stdin.
 type Cmd struct {
 	Argv  []string
-	Stdin io.Reader // where secrets travel: never in Argv, never in an environment
+	Stdin io.Reader // the only place for secrets: never Argv or the environment
 	// Hide are strings that logs, events and errors show as ***.
 	Hide []string
 	// Limit bounds the command; 0 is the transport's default of a minute.
 	Limit time.Duration
 }
 
-// String is the command as people see it: quoted, with what is hidden hidden.
+// String returns the quoted and redacted command line.
 func (c Cmd) String() string {
 	words := make([]string, len(c.Argv))
 	for i, w := range c.Argv {
@@ -30,7 +30,7 @@ func (c Cmd) String() string {
 	return c.Redact(strings.Join(words, " "))
 }
 
-// Redact hides what is to be hidden in text that comes from or goes to people.
+// Redact replaces the strings in Hide with ***.
 func (c Cmd) Redact(s string) string {
 	for _, h := range c.Hide {
 		if h != "" {
@@ -40,7 +40,7 @@ func (c Cmd) Redact(s string) string {
 	return s
 }
 
-// Quote makes one word of s for a POSIX shell, and leaves plain words plain.
+// Quote quotes s as one word for a POSIX shell, if necessary.
 func Quote(s string) string {
 	plain := s != "" && strings.IndexFunc(s, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-_./:=@%+,", r)
@@ -51,43 +51,41 @@ func Quote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// Then is the end of a shell script after which another one is run by the same command.
+// Then returns a last line for a shell script that continues with another script.
 func Then(script string) string { return "exec sh -c " + Quote(script) + "\n" }
 
-// Result is what a command that ran left behind, whatever its exit code.
+// Result is the output and exit code of a command.
 type Result struct {
 	Stdout, Stderr []byte
 	Exit           int
 }
 
-// FileMeta is how a file is to be written.
+// FileMeta holds a file's mode and owner.
 type FileMeta struct {
 	Mode  fs.FileMode // permission bits
 	Owner string      // "root:root" when empty
 }
 
-// File is a file with what is to be in it, which may be secret.
+// File is a file to write. Its content may be secret.
 type File struct {
 	Path    string
 	Content []byte
 	FileMeta
 }
 
-// Content is what Upload sends. It is read once for each host, from several at
-// the same time.
+// Content is the data for Upload. It is read concurrently, once for each host.
 type Content struct {
 	io.ReaderAt
 	Size   int64
 	SHA256 string // 64 hexadecimal digits
 }
 
-// Reader looks at a host. Its commands must change nothing; the test fake
-// refuses any that is not on its list of those that only look.
+// Reader gives read-only access to a host. The test fake rejects commands that it does not know to be read-only.
 type Reader interface {
 	// Name is the host's name in the inventory.
 	Name() string
-	// Probe runs a command that only looks. An exit code is a Result, not an
-	// error; an error means that the host could not be looked at.
+	// Probe runs a read-only command. A non-zero exit code is part of the Result; an error means that the command could not be run
+	// to its end.
 	Probe(ctx context.Context, c Cmd) (Result, error)
 }
 
@@ -96,26 +94,21 @@ type Writer interface {
 	Reader
 	// Run runs a command; an exit code other than 0 is an *ExitError.
 	Run(ctx context.Context, c Cmd) (Result, error)
-	// WriteFile replaces a file as a whole: content goes over stdin into a
-	// temporary file beside it, which is renamed into place. Parent directories
-	// are made (0755). Content may be secret.
+	// WriteFile replaces a file atomically: the content is sent over stdin to a temporary file, which is then renamed. Missing
+	// parent directories are created with mode 0755. The content may be secret.
 	WriteFile(ctx context.Context, path string, content []byte, meta FileMeta) error
-	// WriteFiles replaces several files in one go: none gets its name before all
-	// have arrived whole, and then they get theirs in the order given.
+	// WriteFiles replaces several files with one command. They are renamed into place in order, after all have arrived completely.
 	WriteFiles(ctx context.Context, files []File) error
-	// Upload replaces a file as a whole by content that may be large and is not
-	// secret. The host verifies the digest of what is about to get the file's name,
-	// as root; another digest is an *ExitError with exit code 65, and the file is
-	// as it was.
+	// Upload atomically replaces a file with content that may be large but must not be secret. The host verifies the digest first. A
+	// mismatch is an *ExitError with exit code 65, and leaves the file unchanged.
 	Upload(ctx context.Context, path string, content Content, meta FileMeta) error
 }
 
-// WritesAndLooks is a Writer that can look with the command that writes.
-type WritesAndLooks interface {
+// WriteProber is a Writer that can write and probe in one round trip.
+type WriteProber interface {
 	Writer
-	// WriteFilesThen is WriteFiles, and then a script that only looks. It returns what that
-	// printed.
-	WriteFilesThen(ctx context.Context, files []File, look string) ([]byte, error)
+	// WriteFilesThen is like WriteFiles, but then runs a read-only script and returns its output.
+	WriteFilesThen(ctx context.Context, files []File, probe string) ([]byte, error)
 }
 
 // ExitError is a command that ran and failed.
@@ -123,7 +116,7 @@ type ExitError struct {
 	Host   string
 	Cmd    string // redacted
 	Exit   int
-	Stderr string // redacted, whole
+	Stderr string // redacted, not truncated
 }
 
 func (e *ExitError) Error() string {
@@ -131,8 +124,7 @@ func (e *ExitError) Error() string {
 	return withFix(text, remedy(e.Stderr))
 }
 
-// remedy helps against the few things that every command says in the same words,
-// whatever it was about to do. Nothing is decided by it.
+// remedy suggests a fix for common system errors. It only affects the message.
 func remedy(stderr string) string {
 	switch {
 	case strings.Contains(stderr, "No space left on device"):
@@ -150,16 +142,14 @@ func withFix(text, fix string) string {
 	return text + "\n  fix: " + fix
 }
 
-// UnreachableError is a host that could not be spoken to: refused, timed out, or
-// the connection was cut in the middle. Whether a command that was under way took
-// effect is not known.
+// UnreachableError means that the connection to a host was refused, timed out or broke. It is unknown whether a running command
+// took effect.
 type UnreachableError struct {
 	Host string
 	Op   string // what was being done
 	Err  error
-	Fix  string // what to do about it; empty where nothing is known
-	// Lost says that trying again is of no use: the connection is gone for good, and not only
-	// this command, or the host forbids it.
+	Fix  string // the suggested fix, if any
+	// Lost means that retrying is pointless: the whole connection is closed, or the host forbids the operation.
 	Lost bool
 }
 
@@ -169,8 +159,7 @@ func (e *UnreachableError) Error() string {
 
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
-// Lost reports whether an error comes of what trying again does not help against, as of
-// connections that are gone for good: all of them if it comes of several.
+// Lost reports whether err is an UnreachableError with Lost set. For joined errors, all of them must be.
 func Lost(err error) bool {
 	switch e := err.(type) {
 	case *UnreachableError:
@@ -184,9 +173,7 @@ func Lost(err error) bool {
 	return false
 }
 
-// AuthError is a host that does not let us in, or that we do not trust: a
-// rejected key, a host key that is unknown or another than the known one, a sudo
-// that refuses.
+// AuthError is a failure to authenticate: a rejected key, an unknown or changed host key, or a refusal by sudo.
 type AuthError struct {
 	Host string
 	Err  error
@@ -199,21 +186,20 @@ func (e *AuthError) Error() string {
 
 func (e *AuthError) Unwrap() error { return e.Err }
 
-// TunnelError is a tunnel that a host did not open: because its sshd may not, or
-// because the host itself could not connect.
+// TunnelError means that sshd did not open a tunnel, because forwarding is forbidden or the destination is unreachable.
 type TunnelError struct {
 	Forbidden bool
-	Said      string // by sshd
+	Message   string // sshd's message
 }
 
 func (e *TunnelError) Error() string {
 	if e.Forbidden {
-		return "sshd forbids forwarding (AllowTcpForwarding): " + e.Said
+		return "sshd forbids forwarding (AllowTcpForwarding): " + e.Message
 	}
-	return "the host could not connect: " + e.Said
+	return "the host could not connect: " + e.Message
 }
 
-// NoSFTPError is a host that takes commands but no files over SFTP.
+// NoSFTPError means that a host runs commands but has no working SFTP subsystem.
 type NoSFTPError struct {
 	Host string
 	Err  error

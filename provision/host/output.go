@@ -6,22 +6,21 @@ import (
 	"strings"
 )
 
-// Output is what a script printed that marks its sections, from the first to the end:
+// Output is the parsed output of a script that prints section markers and an end marker:
 //
 //	@@drover-measure@@ ping 10.0.0.7
 //	64 bytes from 10.0.0.7: icmp_seq=1 ttl=64 time=0.250 ms
 //	@@drover-measure@@ end
 //
-// A mark begins a line, and each kind of script has its own. Behind it are the section's name and
-// its arguments. A section has the lines up to the next mark, so records that are sections may hold
-// any lines but marks. After a text whose last line may lack its end, as that of a file, the script
-// has to begin a new one.
+// Each script has its own marker. It starts a line and is followed by the section's name and arguments.
+// The section's body is all lines up to the next marker. After text that may lack a final newline, such
+// as a file's content, the script must print one.
 type Output struct {
 	// Before is what was printed before the first section, by a shell's start-up files for
 	// example.
 	Before   string
-	Sections []Section // in the order in which they were printed, without the end
-	End      string    // the arguments of the end
+	Sections []Section // in the order printed, without the end marker
+	End      string    // the arguments of the end marker
 }
 
 // Section is a part of a script's output.
@@ -30,11 +29,10 @@ type Section struct {
 	Body       string // whole lines; empty when there are none
 }
 
-// ErrCut is an output without its end: nothing can be said of what is not in it.
-var ErrCut = errors.New("its answer ended before its end")
+// ErrTruncated means that the end marker is missing, so the output may be incomplete.
+var ErrTruncated = errors.New("its output is truncated")
 
-// Output reads what a script printed. An exit code other than 0 is an error, and so is the lack
-// of one of the sections that are named.
+// Output parses a script's output. It fails if the exit code is not 0 or one of the named sections is missing.
 func (r Result) Output(mark string, sections ...string) (Output, error) {
 	if r.Exit != 0 {
 		return Output{}, fmt.Errorf("exit code %d: %s", r.Exit, strings.TrimSpace(string(r.Stderr)))
@@ -42,7 +40,7 @@ func (r Result) Output(mark string, sections ...string) (Output, error) {
 	return ParseOutput(mark, string(r.Stdout), sections...)
 }
 
-// Section is the section of that name in what a script printed, for scripts that have one.
+// Section parses a script's output and returns the named section.
 func (r Result) Section(mark, name string) (Section, error) {
 	out, err := r.Output(mark)
 	if err != nil {
@@ -51,9 +49,8 @@ func (r Result) Section(mark, name string) (Section, error) {
 	return out.Section(name)
 }
 
-// ParseOutput reads the output of a script that has succeeded. The mark ends in a space. An
-// output that is not complete is an error, and so is the lack of one of the sections that are
-// named.
+// ParseOutput parses the output of a successful script. mark must end in a space. It fails if the output is incomplete or one of
+// the named sections is missing.
 func ParseOutput(mark, text string, sections ...string) (Output, error) {
 	out, err := split(mark, text)
 	if err != nil {
@@ -67,23 +64,22 @@ func ParseOutput(mark, text string, sections ...string) (Output, error) {
 	return out, nil
 }
 
-// Section is the first section of that name. One that was not printed is an error, and not
-// an empty one.
+// Section returns the first section with the name. A missing section is an error.
 func (o Output) Section(name string) (Section, error) {
 	for _, s := range o.Sections {
 		if s.Name == name {
 			return s, nil
 		}
 	}
-	return Section{}, fmt.Errorf("its answer lacks the section %q", name)
+	return Section{}, fmt.Errorf("its output lacks the section %q", name)
 }
 
 func split(mark, text string) (Output, error) {
 	next := nextMark(mark, text)
 	if next < 0 {
-		return Output{}, ErrCut
+		return Output{}, ErrTruncated
 	}
-	out := Output{Before: text[:next], Sections: make([]Section, 0, 8)} // most have no more
+	out := Output{Before: text[:next], Sections: make([]Section, 0, 8)} // enough for most scripts
 	for next >= 0 {
 		line, rest, whole := strings.Cut(text[next+len(mark):], "\n")
 		if !whole {
@@ -99,10 +95,10 @@ func split(mark, text string) (Output, error) {
 			out.Sections = append(out.Sections, Section{name, args, text[:next]})
 		}
 	}
-	return Output{}, ErrCut
+	return Output{}, ErrTruncated
 }
 
-// nextMark is where the first line begins that has the mark; -1 when there is none.
+// nextMark returns the offset of the first line that starts with mark, or -1.
 func nextMark(mark, text string) int {
 	if strings.HasPrefix(text, mark) {
 		return 0

@@ -43,7 +43,7 @@ func TestOutput(t *testing.T) {
 // Wherever an output is cut off, it is an error, and not an output with less in it.
 func TestOutputCut(t *testing.T) {
 	for n := range len(printed) {
-		if got, err := ParseOutput(mark, printed[:n]); !errors.Is(err, ErrCut) || len(got.Sections) > 0 {
+		if got, err := ParseOutput(mark, printed[:n]); !errors.Is(err, ErrTruncated) || len(got.Sections) > 0 {
 			t.Errorf("after %d bytes: %v, error %v", n, got, err)
 		}
 	}
@@ -69,7 +69,7 @@ func TestOutputMissing(t *testing.T) {
 	_, section := Result{Stdout: []byte(text)}.Section(mark, "files")
 	_, required := ParseOutput(mark, text, "units", "files", "links")
 	for _, err := range []error{section, required} {
-		if err == nil || err.Error() != `its answer lacks the section "files"` {
+		if err == nil || err.Error() != `its output lacks the section "files"` {
 			t.Errorf("the missing section is not named: %v", err)
 		}
 	}

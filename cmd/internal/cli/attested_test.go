@@ -82,7 +82,7 @@ puppetdb {
 		"one is deactivated":  {off, puppetdbtest.Trouble{}, "", 77, []string{"PuppetDB knows no active host kube-node-1.example.net with facts"}},
 		"it is down":          {nodes(), puppetdbtest.Trouble{Status: 503}, "", 77, []string{"warning: PuppetDB could not be asked for SSH host keys", "503 Service Unavailable", "kube-node-2: its host key is not known", "; PuppetDB could not be asked for it"}},
 		"it is down, known":   {nodes(), puppetdbtest.Trouble{Status: 503}, string(known), 0, []string{"warning: PuppetDB could not be asked for SSH host keys"}},
-		"it ends in half":     {nodes(), puppetdbtest.Trouble{Cut: true}, "", 77, []string{"it ended before its end", "kube-master-1: its host key is not known"}},
+		"it ends in half":     {nodes(), puppetdbtest.Trouble{Cut: true}, "", 77, []string{"it is truncated", "kube-master-1: its host key is not known"}},
 		"nobody is there yet": {nil, puppetdbtest.Trouble{}, "", 77, []string{"PuppetDB knows no active host kube-master-1.example.net"}},
 	} {
 		t.Run(name, func(t *testing.T) {

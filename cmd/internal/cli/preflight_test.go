@@ -110,7 +110,7 @@ func TestPreflightOfAHostThatIsAway(t *testing.T) {
 	})
 	for _, verb := range []string{"facts", "preflight"} {
 		code, stdout, stderr := b.drover("", verb)
-		if code != 1 || !strings.Contains(stderr, "kube-master-1 could not be asked: kube-master-1: surveying the host: its answer ended before its end") {
+		if code != 1 || !strings.Contains(stderr, "kube-master-1 could not be asked: kube-master-1: surveying the host: its output is truncated") {
 			t.Errorf("%s: exit %d\n%s\n%s", verb, code, stdout, stderr)
 		}
 	}

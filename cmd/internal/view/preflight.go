@@ -70,9 +70,9 @@ func offset(d, e time.Duration) string {
 
 func drove(h provision.Facts) string {
 	switch {
-	case h.Drove.Member:
+	case h.Drover.Member:
 		return "member"
-	case h.Drove.Began:
+	case h.Drover.Began:
 		return "begun"
 	}
 	return "-"

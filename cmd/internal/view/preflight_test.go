@@ -71,7 +71,7 @@ func TestFactsText(t *testing.T) {
 	m := provision.Facts{Host: "m1", Kernel: "6.1.0", Arch: "x86_64", CPUs: 4, Memory: 8 << 30, Login: "ops", Sudo: true}
 	m.OS.ID, m.OS.Version, m.Clock.Offset, m.Clock.Error = "debian", "12", -1500*time.Millisecond, 20*time.Millisecond
 	n := m
-	n.Host, n.Login, n.Sudo, n.Drove.Member, n.Drove.Began = "n1", "root", false, true, true
+	n.Host, n.Login, n.Sudo, n.Drover.Member, n.Drover.Began = "n1", "root", false, true, true
 	s.Facts = []provision.Facts{m, n}
 	var out bytes.Buffer
 	if err := (view.View{Out: &out}).Facts(s, view.Text); err != nil {

@@ -26,13 +26,13 @@ type farEnd struct {
 
 func (f farEnd) DialContext(ctx context.Context, _, to string) (net.Conn, error) {
 	if to == "10.90.0.21:179" && !f.cut {
-		return nil, &host.TunnelError{Said: "connection refused"}
+		return nil, &host.TunnelError{Message: "connection refused"}
 	}
 	if f.said == "" {
 		<-ctx.Done()
 		return nil, context.Cause(ctx)
 	}
-	return nil, &host.TunnelError{Said: f.said, Forbidden: f.said == "forbidden"}
+	return nil, &host.TunnelError{Message: f.said, Forbidden: f.said == "forbidden"}
 }
 
 // A host whose sessions wait for an answer tells of whom, by their names.

@@ -1,3 +1,2 @@
-// Package draft writes a first inventory of machines that no inventory names yet. It is
-// pure: it gets what the machines said and returns the file's text.
+// Package draft generates an initial inventory from the facts of some machines. It does no I/O.
 package draft

@@ -10,31 +10,31 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
-// Inputs are what a first inventory is made from.
+// Inputs holds the data for an initial inventory.
 type Inputs struct {
-	Cluster string        // its name
-	Masters []string      // hosts as they were given, or their names; nil: see masters
-	SSH     inventory.SSH // what the operator said about it; empty fields are left to ssh_config
+	Cluster string        // the cluster's name
+	Masters []string      // by Host.Given or by name; if nil, they are chosen automatically
+	SSH     inventory.SSH // from the command line; empty fields are left to ssh_config
 	Hosts   []Host        // at least one, in the operator's order
 }
 
 // Host is one machine that was reached.
 type Host struct {
-	Given   string     // what the operator called it
-	Address netip.Addr // that it was reached at; invalid if that is not known
+	Given   string     // the name or address on the command line
+	Address netip.Addr // the address of the SSH connection; invalid if unknown
 	Port    int
 	HostKey string
 	Facts   survey.Facts
 }
 
-// Draft is a first inventory.
+// Draft is a generated inventory.
 type Draft struct {
 	Text           []byte
 	Masters, Nodes []string
-	Notes          []string // what the operator did not ask for and should know
+	Notes          []string // automatic choices that the operator should review
 }
 
-// Write makes the inventory.
+// Write generates the inventory.
 func Write(in Inputs) (Draft, error) {
 	var p page
 	var err error
@@ -64,7 +64,7 @@ func Write(in Inputs) (Draft, error) {
 			d.Nodes = append(d.Nodes, h.Name)
 		}
 	}
-	// kube_master is before kube_node.
+	// kube_master sorts before kube_node.
 	slices.SortStableFunc(p.Hosts, func(a, b row) int { return strings.Compare(string(a.Role), string(b.Role)) })
 	p.Masters, p.Notes = chosen, notes
 	d.Text, err = p.text()
@@ -77,8 +77,8 @@ type row struct {
 	Name    string
 	Address netip.Addr
 	MTU     int
-	Comment string        // beside the address; empty where there was no choice
-	SSH     inventory.SSH // where it is not as for all
+	Comment string        // printed next to the address
+	SSH     inventory.SSH // overrides of the common settings
 }
 
 func (p *page) row(h Host) (row, error) {
@@ -103,7 +103,7 @@ func (p *page) row(h Host) (row, error) {
 			r.SSH.Become = inventory.BecomeNone
 		}
 	}
-	// Under another name neither known_hosts nor ssh_config may know it.
+	// known_hosts and ssh_config may not know the host by its inventory name.
 	if h.Given != r.Name && h.Given != r.Address.String() {
 		r.SSH.HostKey = h.HostKey
 		if h.Port != 22 && p.SSH.Port == 0 {
@@ -124,9 +124,8 @@ func name(h Host) string {
 	return strings.ReplaceAll(from, "_", "-")
 }
 
-// masters chooses the masters: those that the operator named, else those whose names say
-// so, else the first host. Their number is odd: etcd needs more than half of its members,
-// so that an even number survives no more losses than one less.
+// masters chooses the masters: those that the operator named, or else those with a name like "master", or else the first host. An
+// automatic choice is an odd number, because an even number of etcd members tolerates no more failures than one fewer.
 func masters(in Inputs, hosts []row) (chosen, notes []string, err error) {
 	for _, m := range in.Masters {
 		i := slices.IndexFunc(in.Hosts, func(h Host) bool { return h.Given == m || name(h) == m })
@@ -156,7 +155,7 @@ func masters(in Inputs, hosts []row) (chosen, notes []string, err error) {
 	return chosen, notes, nil
 }
 
-// soundsLikeMaster reports whether a name is a master's by its words.
+// soundsLikeMaster reports whether a name contains "master", "control" or the word "cp".
 func soundsLikeMaster(name string) bool {
 	words := strings.FieldsFunc(name, func(r rune) bool { return r < 'a' || r > 'z' })
 	return slices.ContainsFunc(words, func(w string) bool {
@@ -164,8 +163,7 @@ func soundsLikeMaster(name string) bool {
 	})
 }
 
-// commentMTU tells the MTU beside the addresses where the hosts differ in it: large
-// packets between such hosts can be lost.
+// commentMTU adds each host's MTU as a comment if they differ, because large packets may then be lost.
 func (p *page) commentMTU() {
 	if !slices.ContainsFunc(p.Hosts, func(r row) bool { return r.MTU != p.Hosts[0].MTU }) {
 		return

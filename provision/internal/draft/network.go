@@ -20,7 +20,7 @@ type address struct {
 // String is the address with its interface.
 func (a address) String() string { return fmt.Sprintf("%s on %s", a.IP, a.Interface) }
 
-// addresses are those that other machines may reach a host at.
+// addresses returns the host's IPv4 addresses that other machines may be able to reach.
 func addresses(f survey.Facts) []address {
 	var all []address
 	for _, i := range f.Interfaces {
@@ -52,11 +52,10 @@ func defaultInterface(f survey.Facts) string {
 	return ""
 }
 
-// dockerDefault is what Docker takes on a host where it is started later.
+// dockerDefault is Docker's default bridge network. It is avoided in case Docker is started later.
 var dockerDefault = netip.MustParsePrefix("172.17.0.0/16")
 
-// networks chooses the networks of pods and services: two of 65536 addresses that overlap
-// nothing the hosts have or have a route to.
+// networks chooses the pod and service CIDRs: two /16 networks that overlap no address or route of the hosts.
 func networks(hosts []Host) (pods, services netip.Prefix, err error) {
 	used := []netip.Prefix{dockerDefault}
 	for _, h := range hosts {
@@ -84,8 +83,7 @@ func networks(hosts []Host) (pods, services netip.Prefix, err error) {
 	return free[0], free[1], nil
 }
 
-// private are the private networks of 65536 addresses, drover's defaults first. Those
-// that providers share (100.64.0.0/10) are for networks that use all others.
+// private returns the private /16 networks, drover's defaults first. The shared address space 100.64.0.0/10 is the last resort.
 func private() []netip.Prefix {
 	var all []netip.Prefix
 	add := func(first byte, from, to int) {

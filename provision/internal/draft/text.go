@@ -12,7 +12,7 @@ import (
 //go:embed inventory.tmpl
 var layout string
 
-// page is what the file says.
+// page is the data for inventory.tmpl.
 type page struct {
 	Cluster              string
 	Masters              []string

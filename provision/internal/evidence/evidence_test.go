@@ -60,7 +60,7 @@ the journal of kubelet.service on n1:
 	if !strings.Contains(got, "cannot list the listeners") || !strings.Contains(got, "(nothing since it was last started)") {
 		t.Error(got)
 	}
-	if got = Unit(t.Context(), answering(t, rubbish), "kubelet.service"); !strings.Contains(got, "cannot read the journal of kubelet.service: its answer ended before its end") {
+	if got = Unit(t.Context(), answering(t, rubbish), "kubelet.service"); !strings.Contains(got, "cannot read the journal of kubelet.service: its output is truncated") {
 		t.Error(got)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -304,7 +304,7 @@ func TestASectionThatIsMissing(t *testing.T) {
 	scope := Scope{Trees: []string{t.TempDir()}, Digested: []string{t.TempDir()}, Units: []string{"x.service"}, Commands: []string{"sh"}}
 	for _, name := range []string{"values", "files", "digests", "units", "proxies", "commands"} {
 		_, err := Probe(t.Context(), silent{lacks: name}, scope)
-		if want := fmt.Sprintf("here: probe the host: its answer lacks the section %q", name); err == nil || err.Error() != want {
+		if want := fmt.Sprintf("here: probe the host: its output lacks the section %q", name); err == nil || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

@@ -1,3 +1,2 @@
-// Package history is what the masters remember of the runs that changed something:
-// who, when, from where, with which inventory, what, and how it ended.
+// Package history stores a log of runs on the masters: user, time, command, inventory, changes and outcome.
 package history

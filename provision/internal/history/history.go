@@ -15,16 +15,16 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// Dir is where a master keeps it.
+// Dir is the directory of the history on a master.
 const Dir = "/var/lib/drover/history"
 
-// keep is how many lines are kept: a run has two.
-const keep = 400
+// maxLines is the number of lines retained. A run writes one at its start and one at its end.
+const maxLines = 400
 
 // Outcome is how a run ended.
 type Outcome string
 
-// The outcomes. A run that was killed stays begun.
+// The outcomes. A run that was killed remains Begun.
 const (
 	Begun   Outcome = "begun"
 	Done    Outcome = "done"
@@ -39,38 +39,38 @@ type Run struct {
 	Epoch         uint64    `json:"epoch"` // of the fleet's lock
 	Owner         string    `json:"owner"` // user@host
 	Command       string    `json:"command"`
-	Inventory     string    `json:"inventory"` // digest of what it says, without its secrets
+	Inventory     string    `json:"inventory"` // digest of the inventory, without secrets
 	Began         time.Time `json:"began"`
 	Ended         time.Time `json:"ended,omitzero"`
 	Outcome       Outcome   `json:"outcome"`
-	// Changes are how many changes ended how: done, failed, skipped, left, cut.
+	// Changes counts the changes by result: done, failed, skipped, left, cut.
 	Changes map[string]int `json:"changes,omitempty"`
-	// IDs are some of those that were done, and More how many there are besides.
+	// IDs lists some of the completed changes. More counts the rest.
 	IDs  []string `json:"ids,omitempty"`
 	More int      `json:"more,omitempty"`
-	// Gone are machines that it took out of the cluster, or was to before it was killed.
+	// Gone lists the machines that the run removed, or may have removed before it was killed.
 	Gone []Machine `json:"gone,omitempty"`
-	// Leaving are those that it was to remove, whether it did or not.
+	// Leaving lists the machines that the run planned to remove.
 	Leaving []Machine `json:"leaving,omitempty"`
 }
 
-// Machine is one that was a host of the cluster.
+// Machine identifies a former host of the cluster.
 type Machine struct {
 	Name  string `json:"name"`
-	ID    string `json:"machine_id,omitempty"` // empty when nobody knew it
-	Reset bool   `json:"reset"`                // nothing of drover's is on it any more
-	// Address is where it was; invalid when nobody knew.
+	ID    string `json:"machine_id,omitempty"` // empty if unknown
+	Reset bool   `json:"reset"`                // drover's files were removed from it
+	// Address is its last address; invalid if unknown.
 	Address netip.Addr `json:"address,omitzero"`
 }
 
-// Removed is a machine that was taken out of the cluster with all that it had.
+// Removed is a machine that was removed from the cluster without being reset.
 type Removed struct {
 	Machine
 	When time.Time
 }
 
-// Unreset are the machines that were removed and not reset since, as far as is
-// remembered. Of one of which only the name is known, no reset is known either.
+// Unreset returns the machines that were removed and have not been reset since. A machine without an ID stays in the list,
+// because no later reset can be matched to it.
 func Unreset(runs []Run) []Removed {
 	var out []Removed
 	for _, r := range runs {
@@ -84,8 +84,7 @@ func Unreset(runs []Run) []Removed {
 	return out
 }
 
-// Unfinished is what the last run that was to remove a machine of this name knew of it,
-// when that run did not come to its end.
+// Unfinished returns the machine as recorded by the last run that planned to remove it, and whether that run did not complete.
 func Unfinished(runs []Run, name string) (m Machine, unfinished bool) {
 	for _, r := range runs {
 		for _, l := range r.Leaving {
@@ -97,7 +96,7 @@ func Unfinished(runs []Run, name string) (m Machine, unfinished bool) {
 	return m, unfinished
 }
 
-// MostIDs is how many changes are named.
+// MostIDs is the maximum length of Run.IDs.
 const MostIDs = 30
 
 //go:embed history.sh
@@ -105,7 +104,7 @@ var script string
 
 const limit = 10 * time.Second
 
-// Append has a host remember a run.
+// Append adds a record to a host's history.
 func Append(ctx context.Context, w host.Writer, r Run) error {
 	line, err := json.Marshal(r)
 	if err != nil {
@@ -116,10 +115,10 @@ func Append(ctx context.Context, w host.Writer, r Run) error {
 }
 
 func command(verb, line string) host.Cmd {
-	return host.Cmd{Argv: []string{"sh", "-c", script, "drover-history", verb, Dir, strconv.Itoa(keep), line}, Limit: limit}
+	return host.Cmd{Argv: []string{"sh", "-c", script, "drover-history", verb, Dir, strconv.Itoa(maxLines), line}, Limit: limit}
 }
 
-// Read is what a host remembers, a line each.
+// Read returns the records in a host's history.
 func Read(ctx context.Context, h host.Reader) ([]Run, error) {
 	res, err := h.Probe(ctx, command("show", ""))
 	if err != nil {
@@ -132,15 +131,14 @@ func Read(ctx context.Context, h host.Reader) ([]Run, error) {
 	var runs []Run
 	for line := range strings.Lines(lines.Body) {
 		var r Run
-		if json.Unmarshal([]byte(line), &r) == nil && r.Run != "" { // else somebody else wrote it
+		if json.Unmarshal([]byte(line), &r) == nil && r.Run != "" { // skip lines that drover did not write
 			runs = append(runs, r)
 		}
 	}
 	return runs, nil
 }
 
-// Merge makes one list of what several hosts remember, the oldest run first. Of a
-// run, its end counts.
+// Merge combines the histories of several hosts, oldest run first. A run's final record replaces its first.
 func Merge(all ...[]Run) []Run {
 	byRun := map[string]Run{}
 	for _, r := range slices.Concat(all...) {

@@ -146,13 +146,13 @@ func TestTheOldestGo(t *testing.T) {
 		}
 		m.keep = 0
 		var all strings.Builder
-		for n := range keep {
+		for n := range maxLines {
 			fmt.Fprintf(&all, "{\"run\":\"%d\"}\n", n)
 		}
 		m.write(t, all.String())
 		m.append(t, runOf("last", 1))
-		if got := m.read(t); len(got) != keep || got[0].Run != "1" || got[keep-1].Run != "last" {
-			t.Errorf("of %d and one more: %d, %s", keep, len(got), ids(got))
+		if got := m.read(t); len(got) != maxLines || got[0].Run != "1" || got[maxLines-1].Run != "last" {
+			t.Errorf("of %d and one more: %d, %s", maxLines, len(got), ids(got))
 		}
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/puppetdb"
 )
 
-// Change is what becomes of a row.
+// Change describes how the import changes a row.
 type Change struct {
 	Action   Action  `json:"action"`
 	Role     string  `json:"role"`
@@ -26,22 +26,22 @@ type Action string
 const (
 	Add    Action = "add"
 	Update Action = "update"
-	Drop   Action = "drop" // because the inventory says so
+	Drop   Action = "drop" // only because of a setting in the inventory
 )
 
-// Field is an attribute that has another value; a host key is told by its fingerprint.
+// Field is a changed attribute. Host keys are shown as fingerprints.
 type Field struct {
 	Name   string `json:"name"`
 	Before string `json:"before,omitempty"`
 	After  string `json:"after,omitempty"`
 }
 
-// compare tells what becomes of the rows made before.
-func (t *taking) compare() {
+// compare computes the changes from the previous import to the new rows.
+func (t *importer) compare() {
 	now := map[string]bool{}
 	for _, h := range t.Rows {
 		now[h.Certname] = true
-		old, has := t.made[h.Certname]
+		old, has := t.previous[h.Certname]
 		c := Change{Action: Update, Role: string(h.Role), Name: h.Name, Certname: h.Certname, Fields: fields(old, h)}
 		if !has {
 			c.Action = Add
@@ -77,15 +77,15 @@ func fields(before, after inventory.Host) []Field {
 	return changed
 }
 
-// claim is who has a name or an address.
+// claim is the owner of a name or an address.
 type claim struct {
 	title string
-	at    *diag.Range // of what is written by hand
-	host  bool        // and is a host
+	at    *diag.Range // set for a hand-written block
+	host  bool        // that block is a host, not a BIG-IP
 }
 
-// conflicts finds what two hosts claim.
-func (t *taking) conflicts() {
+// conflicts reports names and addresses that are used twice.
+func (t *importer) conflicts() {
 	names, addresses := map[string]claim{}, map[string]claim{}
 	for _, h := range t.ByHand.Hosts() {
 		c := claim{fmt.Sprintf("your own %s %q", h.Role, h.Name), h.Where.Block.Ptr(), true}
@@ -102,7 +102,7 @@ func (t *taking) conflicts() {
 	}
 }
 
-func (t *taking) claims(all map[string]claim, what, value string, c claim) {
+func (t *importer) claims(all map[string]claim, what, value string, c claim) {
 	before, taken := all[value]
 	if !taken {
 		all[value] = c

@@ -1,4 +1,4 @@
-// Package intake makes rows of the inventory of what PuppetDB knows, beside the rows
-// that people have written and those that it made before. It is pure, and takes no row
-// away because something is missing: only who writes the inventory does that.
+// Package intake converts PuppetDB nodes to host blocks of the inventory, called rows here. It takes hand-written rows and the
+// previous import into account, and does no I/O. It never drops a row because PuppetDB lacks the node; only a change to the
+// inventory does that.
 package intake

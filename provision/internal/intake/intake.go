@@ -13,32 +13,32 @@ import (
 	"github.com/droverctl/drover/provision/internal/puppetdb"
 )
 
-// Inputs are what rows are made of.
+// Inputs holds the data for an import.
 type Inputs struct {
 	Settings inventory.PuppetDB
-	ByHand   *inventory.Cluster // the inventory without the rows made before
-	Made     []inventory.Host   // those
-	Nodes    []puppetdb.Node    // of the cluster
+	ByHand   *inventory.Cluster // the inventory without the imported rows
+	Made     []inventory.Host   // the rows of the previous import
+	Nodes    []puppetdb.Node    // the cluster's nodes in PuppetDB
 	Statuses map[string]puppetdb.Status
 	Now      time.Time // by PuppetDB's clock
 }
 
-// Result is what becomes of it.
+// Result holds the imported rows, their changes since the previous import, and notes for the operator.
 type Result struct {
 	Rows    []inventory.Host
 	Changes []Change
 	Notes   []Note
 }
 
-// CodeConflict is the problem of two hosts that claim the same.
+// CodeConflict is the problem code for two hosts with the same name or address.
 const CodeConflict = "puppetdb-conflict"
 
-// Take makes the rows. Two hosts that claim the same name or address are a problem,
-// and then there are none: which of them is right only people can tell.
+// Take computes the rows. If two hosts have the same name or address, it returns only problems, because the operator must decide
+// which is right.
 func Take(in Inputs) (Result, diag.Problems) {
-	t := &taking{Inputs: in, made: map[string]inventory.Host{}, byHand: map[string]inventory.Host{}, names: map[string]inventory.Host{}}
+	t := &importer{Inputs: in, previous: map[string]inventory.Host{}, byHand: map[string]inventory.Host{}, names: map[string]inventory.Host{}}
 	for _, h := range in.Made {
-		t.made[h.Certname] = h
+		t.previous[h.Certname] = h
 	}
 	for _, h := range in.ByHand.Hosts() {
 		t.names[h.Name] = h
@@ -65,23 +65,23 @@ func Take(in Inputs) (Result, diag.Problems) {
 	return t.Result, nil
 }
 
-// taking is the work on it.
-type taking struct {
+// importer holds the state of one import.
+type importer struct {
 	Inputs
 	Result
-	made, byHand map[string]inventory.Host // by certname
-	names        map[string]inventory.Host // that are written by hand
-	problems     diag.Problems
+	previous, byHand map[string]inventory.Host // by certname
+	names            map[string]inventory.Host // hand-written rows by name
+	problems         diag.Problems
 }
 
-func (t *taking) node(n puppetdb.Node) {
-	old, has := t.made[n.Certname]
+func (t *importer) node(n puppetdb.Node) {
+	old, has := t.previous[n.Certname]
 	if slices.Contains(t.Settings.Ignore, n.Certname) {
 		t.note(Ignored, n.Certname, old.Name, "the inventory has it left out (puppetdb.ignore)")
 		return
 	}
 	if h, ok := t.byHand[n.Certname]; ok {
-		t.yours(n, h)
+		t.noteHandWritten(n, h)
 		return
 	}
 	role, ok := t.role(n)
@@ -103,9 +103,9 @@ func (t *taking) node(n puppetdb.Node) {
 		return
 	}
 	if h, taken := t.names[row.Name]; taken && !has && h.Certname == "" {
-		h.Certname = n.Certname // of two hosts that could be meant, the second is a conflict
+		h.Certname = n.Certname // a second node with this name is then a conflict
 		t.names[row.Name] = h
-		t.yours(n, h)
+		t.noteHandWritten(n, h)
 		return
 	}
 	row, ok = t.row(n, role, row)
@@ -116,9 +116,8 @@ func (t *taking) node(n puppetdb.Node) {
 	t.Rows = append(t.Rows, row)
 }
 
-// role is what a host's certificate says it is: a fact, anybody with root there could
-// make up.
-func (t *taking) role(n puppetdb.Node) (inventory.Role, bool) {
+// role returns the role in the node's certificate. Facts are not used for this, because root on the node can forge them.
+func (t *importer) role(n puppetdb.Node) (inventory.Role, bool) {
 	switch n.Extensions["pp_role"] {
 	case "":
 	case t.Settings.MasterRole:
@@ -129,9 +128,8 @@ func (t *taking) role(n puppetdb.Node) (inventory.Role, bool) {
 	return "", false
 }
 
-// row is the row of an active node, which has its name. What its facts do not tell stays
-// as it was.
-func (t *taking) row(n puppetdb.Node, role inventory.Role, old inventory.Host) (inventory.Host, bool) {
+// row updates the row of an active node, and reports whether to include it. Values missing from the facts stay unchanged.
+func (t *importer) row(n puppetdb.Node, role inventory.Role, old inventory.Host) (inventory.Host, bool) {
 	row, has := old, old.Certname != ""
 	row.Certname = n.Certname
 	if role == "" {
@@ -139,20 +137,20 @@ func (t *taking) row(n puppetdb.Node, role inventory.Role, old inventory.Host) (
 		return row, true
 	}
 	if !inventory.IsCertname(n.Certname) {
-		t.note(NoName, n.Certname, row.Name, "that is no certname that an inventory can have")
+		t.note(NoName, n.Certname, row.Name, "the certname is not valid in an inventory")
 		return row, false
 	}
 	if role == inventory.RoleMaster && len(t.ByHand.Masters) > 0 && !slices.Contains(t.ByHand.Masters, row.Name) {
-		said := "it is a master by its certificate, but not in cluster.masters: add it there, and import again"
+		message := "it is a master by its certificate, but not in cluster.masters: add it there, and import again"
 		if has {
-			said = "it is a master by its certificate, but not in cluster.masters any more, so its row goes"
+			message = "it is a master by its certificate, but not in cluster.masters any more, so its row is removed"
 		}
-		t.note(UnpinnedMaster, n.Certname, row.Name, said)
+		t.note(UnpinnedMaster, n.Certname, row.Name, message)
 		return row, false
 	}
 	row.Role = role
 	if t.stale(n) && has {
-		return row, true // what is old is not believed against what there is
+		return row, true // stale facts do not override an existing row
 	}
 	if !t.address(n, &row) {
 		return row, has
@@ -162,21 +160,20 @@ func (t *taking) row(n puppetdb.Node, role inventory.Role, old inventory.Host) (
 	return row, true
 }
 
-func (t *taking) stale(n puppetdb.Node) bool {
+func (t *importer) stale(n puppetdb.Node) bool {
 	return n.FactsAt.IsZero() || t.Now.Sub(n.FactsAt) > t.Settings.MaxAge.Duration() || t.ahead(n)
 }
 
-// fromTheFuture is by how much facts may be newer than the answer that has them.
-const fromTheFuture = 5 * time.Minute
+// maxClockSkew is how far a timestamp of facts may be ahead of PuppetDB's clock.
+const maxClockSkew = 5 * time.Minute
 
-// ahead reports whether facts are of a time that has not come, so that they would never
-// be too old.
-func (t *taking) ahead(n puppetdb.Node) bool { return n.FactsAt.Sub(t.Now) > fromTheFuture }
+// ahead reports whether the facts are dated in the future, which would keep them from becoming stale.
+func (t *importer) ahead(n puppetdb.Node) bool { return n.FactsAt.Sub(t.Now) > maxClockSkew }
 
-// label is a name that Kubernetes takes for a node, and the inventory for a host.
+// label matches a valid host name: an RFC 1123 label.
 var label = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
-func (t *taking) name(n puppetdb.Node, row *inventory.Host) bool {
+func (t *importer) name(n puppetdb.Node, row *inventory.Host) bool {
 	from := "its certname"
 	row.Name, _, _ = strings.Cut(n.Certname, ".")
 	if t.Settings.Name == inventory.NameHostname {
@@ -191,25 +188,25 @@ func (t *taking) name(n puppetdb.Node, row *inventory.Host) bool {
 	return true
 }
 
-func (t *taking) address(n puppetdb.Node, row *inventory.Host) bool {
+func (t *importer) address(n puppetdb.Node, row *inventory.Host) bool {
 	text, _ := n.Text(t.Settings.Address)
 	a, err := netip.ParseAddr(text)
 	if err == nil && a.Is4() && !a.IsLoopback() && !a.IsUnspecified() && !a.IsMulticast() && !a.IsLinkLocalUnicast() {
 		row.Address = a
 		return true
 	}
-	said := fmt.Sprintf("%s is %q, which is no address of a machine", t.Settings.Address, text)
+	message := fmt.Sprintf("%s is %q, which is not a usable host address", t.Settings.Address, text)
 	if row.Address.IsValid() {
-		said += "; its row stays as it was"
+		message += "; its row stays as it was"
 	}
-	t.note(NoAddress, n.Certname, row.Name, said)
+	t.note(NoAddress, n.Certname, row.Name, message)
 	return false
 }
 
-// zone fits a label of Kubernetes.
+// zone matches a Kubernetes label value.
 var zone = regexp.MustCompile(`^[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$`)
 
-func (t *taking) failureDomain(n puppetdb.Node, row *inventory.Host) {
+func (t *importer) failureDomain(n puppetdb.Node, row *inventory.Host) {
 	paths := []string{"trusted.extensions.pp_zone", "trusted.extensions.pp_datacenter"}
 	if t.Settings.FailureDomain != "" {
 		paths = []string{t.Settings.FailureDomain}
@@ -223,35 +220,34 @@ func (t *taking) failureDomain(n puppetdb.Node, row *inventory.Host) {
 	switch {
 	case zone.MatchString(text):
 		row.FailureDomain = text
-	case row.FailureDomain != "": // it was known before
+	case row.FailureDomain != "": // keep the previous value
 	default:
 		t.note(NoFailureDomain, n.Certname, row.Name, fmt.Sprintf("%s is %q, so its failure domain is not known", strings.Join(paths, " or "), text))
 	}
 }
 
-// hostKey is the key to pin. Where PuppetDB is asked for it whenever the host is
-// connected to, it is not pinned as well.
-func (t *taking) hostKey(n puppetdb.Node, row inventory.Host) string {
+// hostKey returns the key to pin, or "" if host keys are fetched from PuppetDB on every run.
+func (t *importer) hostKey(n puppetdb.Node, row inventory.Host) string {
 	if t.Settings.HostKeys {
 		return ""
 	}
 	keys := n.Keys()
 	if len(keys) == 0 || t.stale(n) {
 		if row.SSH.HostKey == "" {
-			t.note(NoHostKey, n.Certname, row.Name, "its ssh fact tells no key that can be believed, so none is pinned")
+			t.note(NoHostKey, n.Certname, row.Name, "its ssh fact has no valid, recent key, so none is pinned")
 		}
 		return row.SSH.HostKey
 	}
 	return keys[0].Line()
 }
 
-// yours tells of a node whose row is written by hand.
-func (t *taking) yours(n puppetdb.Node, h inventory.Host) {
-	said := fmt.Sprintf("its row is your own, at %s", h.Where.Block)
+// noteHandWritten adds the notes for a node with a hand-written row.
+func (t *importer) noteHandWritten(n puppetdb.Node, h inventory.Host) {
+	message := fmt.Sprintf("its row is your own, at %s", h.Where.Block)
 	if text, _ := n.Text(t.Settings.Address); text != h.Address.String() {
-		said += fmt.Sprintf("; there its address is %s, and %s is %q", h.Address, t.Settings.Address, text)
+		message += fmt.Sprintf("; there its address is %s, and %s is %q", h.Address, t.Settings.Address, text)
 	}
-	t.note(ByHand, n.Certname, h.Name, said)
+	t.note(ByHand, n.Certname, h.Name, message)
 	if n.Status.Active() {
 		t.health(n, h.Name)
 	} else {
@@ -259,8 +255,8 @@ func (t *taking) yours(n puppetdb.Node, h inventory.Host) {
 	}
 }
 
-// absent tells of a row whose host is not among the cluster's any more, and keeps it.
-func (t *taking) absent(h inventory.Host) {
+// absent handles an imported row whose node PuppetDB no longer returns. The row is kept unless it is ignored or now hand-written.
+func (t *importer) absent(h inventory.Host) {
 	switch s := t.Statuses[h.Certname]; {
 	case slices.Contains(t.Settings.Ignore, h.Certname):
 		t.note(Ignored, h.Certname, h.Name, "the inventory has it left out (puppetdb.ignore)")

@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/puppetdb"
 )
 
-// Note is what is to be known of a host, whatever becomes of its row.
+// Note is a remark about a host for the operator.
 type Note struct {
 	Kind     Kind   `json:"kind"`
 	Certname string `json:"certname"`
@@ -22,65 +22,64 @@ type Kind string
 // The kinds.
 const (
 	ByHand          Kind = "by-hand"           // its row is written by hand
-	Ignored         Kind = "ignored"           // no row is wanted of it
-	OtherRole       Kind = "other-role"        // it is no host of the cluster, by its certificate
-	UnpinnedMaster  Kind = "unpinned-master"   // it is a master, but not a listed one
-	NoName          Kind = "no-name"           // none that a host could have
-	NoAddress       Kind = "no-address"        // none that a machine could have
-	NoFailureDomain Kind = "no-failure-domain" // it is not known
-	NoHostKey       Kind = "no-host-key"       // it is not known
+	Ignored         Kind = "ignored"           // listed in puppetdb.ignore
+	OtherRole       Kind = "other-role"        // its pp_role is neither master nor node
+	UnpinnedMaster  Kind = "unpinned-master"   // a master that is not in cluster.masters
+	NoName          Kind = "no-name"           // it has no valid host name
+	NoAddress       Kind = "no-address"        // it has no usable address
+	NoFailureDomain Kind = "no-failure-domain" // its failure domain is unknown
+	NoHostKey       Kind = "no-host-key"       // its host key is unknown
 	Absent          Kind = "absent"            // PuppetDB does not have it any more
 	Deactivated     Kind = "deactivated"
 	Expired         Kind = "expired"
 	Stale           Kind = "stale"          // its facts are old
 	Failing         Kind = "failing"        // its agent's last run failed
-	NoopPending     Kind = "noop-pending"   // its agent would change something, but may not
-	CachedCatalog   Kind = "cached-catalog" // its agent got no new catalog, and took the old one
+	NoopPending     Kind = "noop-pending"   // its agent has pending changes in noop mode
+	CachedCatalog   Kind = "cached-catalog" // its agent fell back to a cached catalog
 )
 
-// kept is what becomes of a row whose host is gone.
+// kept ends the note about a node that is gone from PuppetDB.
 const kept = "its row is kept; puppetdb { ignore } takes it away, after `drover node remove`"
 
-func (t *taking) note(kind Kind, certname, host, text string) {
+func (t *importer) note(kind Kind, certname, host, text string) {
 	t.Notes = append(t.Notes, Note{Kind: kind, Certname: certname, Host: host, Text: text})
 }
 
-// health tells how an active host's agent is doing.
-func (t *taking) health(n puppetdb.Node, host string) {
+// health adds notes about stale facts and agent problems of an active node.
+func (t *importer) health(n puppetdb.Node, host string) {
 	s := n.Status
 	switch {
 	case n.FactsAt.IsZero():
 		t.note(Stale, n.Certname, host, "PuppetDB has no facts of it")
 	case t.ahead(n):
-		t.note(Stale, n.Certname, host, fmt.Sprintf("its facts are of %s from now, which is not believed: PuppetDB's clock, or its database's, was wrong", hours(n.FactsAt.Sub(t.Now))))
+		t.note(Stale, n.Certname, host, fmt.Sprintf("its facts are dated %s in the future and are not trusted: PuppetDB's clock, or its database's, was wrong", hours(n.FactsAt.Sub(t.Now))))
 	case t.stale(n):
-		t.note(Stale, n.Certname, host, fmt.Sprintf("its facts are of %s, and believed for %s", since(t.Now, n.FactsAt), hours(t.Settings.MaxAge.Duration())))
+		t.note(Stale, n.Certname, host, fmt.Sprintf("its facts are from %s, and the maximum age is %s", since(t.Now, n.FactsAt), hours(t.Settings.MaxAge.Duration())))
 	}
 	if s.Report == "failed" {
 		t.note(Failing, n.Certname, host, "its agent's last run failed")
 	}
 	if s.NoopPending {
-		t.note(NoopPending, n.Certname, host, "its agent would change something, and is kept from it by noop")
+		t.note(NoopPending, n.Certname, host, "its agent has pending changes in noop mode")
 	}
 	if s.CachedOnFailure {
 		t.note(CachedCatalog, n.Certname, host, "its agent got no new catalog, and ran with an old one")
 	}
 }
 
-// inactive tells of a host that PuppetDB does not take for one in use, and what becomes
-// of its row.
-func (t *taking) inactive(certname, host string, s puppetdb.Status, what string) {
+// inactive adds a note about a deactivated, expired or unknown node. what says what happens to its row.
+func (t *importer) inactive(certname, host string, s puppetdb.Status, what string) {
 	switch {
 	case !s.Deactivated.IsZero():
 		t.note(Deactivated, certname, host, fmt.Sprintf("it was deactivated in PuppetDB %s: %s", since(t.Now, s.Deactivated), what))
 	case !s.Expired.IsZero():
-		t.note(Expired, certname, host, fmt.Sprintf("it expired in PuppetDB %s, as nothing was heard of it: %s", since(t.Now, s.Expired), what))
+		t.note(Expired, certname, host, fmt.Sprintf("it expired in PuppetDB %s, because it stopped reporting: %s", since(t.Now, s.Expired), what))
 	default:
 		t.note(Absent, certname, host, "PuppetDB does not know it any more: "+what)
 	}
 }
 
-// since is how long ago something was.
+// since formats how long ago a time was.
 func since(now, at time.Time) string {
 	ago := now.Sub(at)
 	if ago > 48*time.Hour {
@@ -89,7 +88,7 @@ func since(now, at time.Time) string {
 	return hours(ago) + " ago"
 }
 
-// hours is a span of time to the minute: 2h, 1h30m, 5m.
+// hours formats a duration to the minute: 2h, 1h30m, 5m.
 func hours(d time.Duration) string {
 	if d < time.Minute {
 		return "less than a minute"

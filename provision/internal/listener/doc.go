@@ -1,4 +1,3 @@
-// Package listener has a host listen on ports for a moment, so that others can try to reach
-// them: by a transient unit with systemd-socket-activate, which is part of systemd. It ends
-// when it is stopped, and by itself soon after when drover was killed.
+// Package listener opens ports on a host temporarily, for connectivity tests. A listener is a transient unit that runs
+// systemd-socket-activate. If drover is killed, it exits by itself soon after.
 package listener

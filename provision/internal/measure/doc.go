@@ -1,9 +1,7 @@
-// Package measure measures a host for the capacity checks of tier 2: how long a write
-// to the disk of etcd's data takes, how long a packet to the other masters, and what
-// of its processors others take.
+// Package measure takes the measurements for the tier 2 capacity checks: write latency of etcd's disk, round-trip time to the
+// other masters, and CPU steal.
 //
-// One script, one round trip, a few seconds. It asks for POSIX sh and coreutils; ping
-// is used where it is there. It writes one file of a few hundred kilobytes beside
-// etcd's data, which has no name while it is written and so is gone when the script ends,
-// however it ends; and not at all where an etcd runs, unless that is asked for.
+// It runs one script for a few seconds, which needs POSIX sh and coreutils, and uses ping if available. The disk test writes a
+// few hundred kilobytes to an unlinked file next to etcd's data, so nothing is left behind. It is skipped while etcd runs, unless
+// Scope.Live is set.
 package measure

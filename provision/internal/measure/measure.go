@@ -17,49 +17,44 @@ import (
 //go:embed measure.sh
 var script string
 
-// marker begins a section's line. It is long enough not to be met by chance.
+// marker starts each section header in the script's output.
 const marker = "@@drover-measure@@ "
 
-// limit is how long it may take: writes to a disk that is slow, and pings that nobody
-// answers.
+// limit is the script's timeout. It allows for a slow disk and unanswered pings.
 const limit = 2 * time.Minute
 
-// writing is how long writes are begun for: of a disk that takes longer for all of them
-// those are judged that were made, else the worst disks would not be.
-const writing = 30 * time.Second
+// writeBudget is the time after which no more writes start, so that a very slow disk yields partial results instead of a timeout.
+const writeBudget = 30 * time.Second
 
 // Pings is how many packets each peer is sent.
 const Pings = 20
 
-// Scope is what to measure besides what others take of the processors.
+// Scope selects the measurements. CPU steal is always measured.
 type Scope struct {
-	Writes int // to the disk of etcd's data; 0 is none
+	Writes int // number of test writes to etcd's disk
 	Live   bool
 	Peers  []netip.Addr
 }
 
-// Figures are what was measured.
+// Figures holds the results for one host.
 type Figures struct {
-	// Writes are how long each write took; none where Live says that an etcd runs. Slow
-	// says that there was not the time for all of them, and Unwritten what kept them from
-	// being made.
+	// Writes holds the latency of each write. Live means that the test was skipped because etcd runs, and Slow that time ran out
+	// before the last write. Unwritten describes a failed test.
 	Writes    []time.Duration
 	Live      bool
 	Slow      bool
 	Unwritten string
-	// Pings are how long each packet took there and back, by peer; NoPing says that the
-	// host has no ping.
+	// Pings holds the round-trip times by peer. NoPing means that ping is not installed.
 	Pings  map[netip.Addr][]time.Duration
 	NoPing bool
-	// Steal is what of the processors others took, in percent; negative when it was not
-	// told.
+	// Steal is the CPU steal time in percent; negative if unknown.
 	Steal float64
 }
 
-// Script is the shell script that measures.
+// Script returns the measurement script for the scope.
 func (s Scope) Script() string {
 	var b strings.Builder
-	b.WriteString("# drover measure\necho\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n") // an sh may have begun a line
+	b.WriteString("# drover measure\necho\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n") // echo ends any partial line from the shell
 	writes, anyway, peers := "", "", []string{}
 	if s.Writes > 0 {
 		writes = strconv.Itoa(s.Writes)
@@ -70,7 +65,7 @@ func (s Scope) Script() string {
 	for _, p := range s.Peers {
 		peers = append(peers, p.String())
 	}
-	for _, v := range [][2]string{{"marker", marker}, {"writes", writes}, {"seconds", strconv.Itoa(int(writing / time.Second))}, {"anyway", anyway}, {"peers", strings.Join(peers, " ")}, {"pings", strconv.Itoa(Pings)}, {"data", manifests.EtcdDataDir}} {
+	for _, v := range [][2]string{{"marker", marker}, {"writes", writes}, {"seconds", strconv.Itoa(int(writeBudget / time.Second))}, {"anyway", anyway}, {"peers", strings.Join(peers, " ")}, {"pings", strconv.Itoa(Pings)}, {"data", manifests.EtcdDataDir}} {
 		fmt.Fprintf(&b, "%s=%s\n", v[0], host.Quote(v[1]))
 	}
 	return b.String() + script
@@ -129,7 +124,7 @@ func parse(res host.Result) (Figures, error) {
 	return f, nil
 }
 
-// times are the numbers behind a word, one a line.
+// times parses the number that follows word on each line.
 func times(body, word string, unit time.Duration) []time.Duration {
 	var out []time.Duration
 	for line := range strings.Lines(body) {
@@ -160,7 +155,8 @@ func ticks(body string) []uint64 {
 	return out
 }
 
-// steal is the eighth's share of the first eight: guests' time is within the others.
+// steal returns steal time as a percentage of the first eight counters. The remaining ones, guest time, are already included in
+// user and nice.
 func steal(before, after []uint64) float64 {
 	const at = 7
 	if len(before) <= at || len(after) <= at {
@@ -176,7 +172,7 @@ func steal(before, after []uint64) float64 {
 	return 100 * float64(after[at]-before[at]) / float64(all)
 }
 
-// Percentile is the time that so many of a hundred do not exceed; 0 of none.
+// Percentile returns the p-th percentile by nearest rank, or 0 for an empty list.
 func Percentile(all []time.Duration, p int) time.Duration {
 	if len(all) == 0 {
 		return 0

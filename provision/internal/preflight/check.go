@@ -36,7 +36,7 @@ type subject struct {
 }
 
 // member reports whether the host has already joined a cluster managed by drover.
-func (s subject) member() bool { return s.facts.Drove.Member }
+func (s subject) member() bool { return s.facts.Drover.Member }
 
 // checkInput is the input of a check, with the hosts in inventory order.
 type checkInput struct {

@@ -83,7 +83,9 @@ func (w *world) on(host string, change func(f *survey.Facts)) {
 
 // member makes a host part of the cluster.
 func (w *world) member(host string) {
-	w.on(host, func(f *survey.Facts) { f.Drove = survey.Drove{Member: true, Cluster: "one", Began: true, Etcd: true} })
+	w.on(host, func(f *survey.Facts) {
+		f.Drover = survey.DroverState{Member: true, Cluster: "one", Began: true, Etcd: true}
+	})
 }
 
 func (w *world) disk(host, path string, change func(d *survey.Disk)) {
@@ -224,7 +226,7 @@ func TestAClusterThatRuns(t *testing.T) {
 		w.member(h.Name)
 		w.authority(h.Name, "kubernetes", 3650)
 		w.on(h.Name, func(f *survey.Facts) {
-			f.Left = survey.Left{Kubernetes: []string{"admin.conf", "pki"}, CNI: []string{calicoCNIConfig}, EtcdData: true}
+			f.Leftovers = survey.Leftovers{Kubernetes: []string{"admin.conf", "pki"}, CNI: []string{calicoCNIConfig}, EtcdData: true}
 			f.Interfaces = append(f.Interfaces, survey.Interface{Name: "cali12", MTU: 1500, MAC: "ee:ee:ee:ee:ee:ee", Addresses: []netip.Prefix{netip.MustParsePrefix("10.100.1.1/32")}})
 			f.Routes = append(f.Routes,
 				survey.Route{To: netip.MustParsePrefix("10.100.1.5/32"), Interface: "cali12"},

@@ -151,7 +151,7 @@ const foreignUnitFix = "is it the machine you mean? If what runs there can go, t
 
 // foreignCluster reports a host that belongs to another drover cluster. apply refuses such a host even with a waiver.
 func foreignCluster(c *inventory.Cluster, s subject) diag.Problems {
-	of := s.facts.Drove.Cluster
+	of := s.facts.Drover.Cluster
 	if of == "" || of == c.Name {
 		return nil
 	}
@@ -179,7 +179,7 @@ func foreignEtcd(_ *inventory.Cluster, s subject) diag.Problems {
 }
 
 func foreignEtcdData(_ *inventory.Cluster, s subject) diag.Problems {
-	if s.Role != inventory.RoleMaster || !s.facts.Left.EtcdData || s.facts.Drove.Etcd || s.member() {
+	if s.Role != inventory.RoleMaster || !s.facts.Leftovers.EtcdData || s.facts.Drover.Etcd || s.member() {
 		return nil
 	}
 	return diag.Problems{{
@@ -194,12 +194,12 @@ func foreignEtcdData(_ *inventory.Cluster, s subject) diag.Problems {
 func foreignKubernetes(_ *inventory.Cluster, s subject) diag.Problems {
 	all := foreign(s, controlPlanes, "a component of Kubernetes", foreignUnitFix)
 	var files []string
-	for _, name := range s.facts.Left.Kubernetes {
+	for _, name := range s.facts.Leftovers.Kubernetes {
 		if name != "pki" {
 			files = append(files, name)
 		}
 	}
-	if len(files) == 0 || s.facts.Drove.Began || s.member() {
+	if len(files) == 0 || s.facts.Drover.Began || s.member() {
 		return all
 	}
 	list := strings.Join(files, ", ")
@@ -215,10 +215,10 @@ const calicoCNIConfig = "10-calico.conflist"
 
 func foreignCNI(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
-	for _, name := range s.facts.Left.CNI {
+	for _, name := range s.facts.Leftovers.CNI {
 		p := diag.Problem{Severity: diag.Warning, Measured: name, Wanted: calicoCNIConfig + " alone"}
 		switch {
-		case name == calicoCNIConfig && (s.facts.Drove.Began || s.member()):
+		case name == calicoCNIConfig && (s.facts.Drover.Began || s.member()):
 			continue
 		case name <= calicoCNIConfig:
 			p.Severity = diag.Error

@@ -86,7 +86,7 @@ func Files(c *inventory.Cluster) []string {
 func fileMissing(c *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	for _, f := range files(c, s.Host) {
-		if !slices.Contains(s.facts.Lacks, f.file) {
+		if !slices.Contains(s.facts.MissingFiles, f.file) {
 			continue
 		}
 		all = append(all, diag.Problem{

@@ -47,7 +47,7 @@ func Links(c *inventory.Cluster, facts map[string]survey.Facts, present func(hos
 			continue
 		}
 		l.hosts = append(l.hosts, h)
-		if f, known := facts[h.Name]; known && !f.Drove.Member {
+		if f, known := facts[h.Name]; known && !f.Drover.Member {
 			l.joining[h.Name] = len(l.joining)
 		}
 	}

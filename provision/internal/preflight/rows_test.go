@@ -74,7 +74,7 @@ func rows(nginx survey.Listener) map[string]row {
 		},
 		"a systemd that does not answer": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.SystemdSilent = "Failed to connect to bus: Connection refused" })
+				w.on("n1", func(f *survey.Facts) { f.SystemdError = "Failed to connect to bus: Connection refused" })
 			},
 			want: []string{"FAIL systemd-missing n1: its systemd does not answer, so it is not known whether a kubelet or containers of others run there: Failed to connect to bus: Connection refused"},
 		},
@@ -192,7 +192,7 @@ func rows(nginx survey.Listener) map[string]row {
 		"a sudo that does not say what it logs": {
 			change: func(w *world) {
 				w.on("n1", func(f *survey.Facts) {
-					f.Login, f.SudoSilent = "deploy", "sudo: sorry, you must have a tty to run sudo"
+					f.Login, f.SudoError = "deploy", "sudo: sorry, you must have a tty to run sudo"
 				})
 			},
 			want: []string{"FAIL sudo-logs n1: sudo does not tell whether it logs there what deploy sends, which holds keys and passwords: sudo: sorry, you must have a tty to run sudo"},
@@ -321,7 +321,7 @@ func rows(nginx survey.Listener) map[string]row {
 				w.c.KubeNodes[0].Kubelet.Config = inventory.Settings{"resolvConf": "/etc/r.conf", "volumePluginDir": "/none", "authentication": map[string]any{"x509": map[string]any{"clientCAFile": "/etc/ca.pem"}}}
 				w.c.APIServer.ExtraArgs = inventory.Args{"oidc-ca-file": {"/etc/oidc.pem"}, "audit-log-path": {"/none"}, "v": {"2"}}
 				for _, h := range []string{"m1", "n1", "n2"} {
-					w.on(h, func(f *survey.Facts) { f.Lacks = []string{"/etc/ca.pem", "/etc/oidc.pem", "/none"} })
+					w.on(h, func(f *survey.Facts) { f.MissingFiles = []string{"/etc/ca.pem", "/etc/oidc.pem", "/none"} })
 				}
 			},
 			want: []string{
@@ -340,7 +340,7 @@ func rows(nginx survey.Listener) map[string]row {
 			want: []string{
 				"FAIL port-taken m1: port 6443, for the API server, is taken: nginx (pid 812, nginx.service) listens on 0.0.0.0:6443",
 				"FAIL port-taken m1: port 2379, for etcd, is taken: x (pid 7) listens on [::]:2379",
-				"FAIL port-taken n1: port 10250, for the kubelet, is taken: a program that could not be told listens on [::ffff:10.90.0.21]:10250",
+				"FAIL port-taken n1: port 10250, for the kubelet, is taken: an unknown program listens on [::ffff:10.90.0.21]:10250",
 				"FAIL port-taken n1: port 16443, for the host's load balancer for the API, is taken: nginx (pid 812, nginx.service) listens on 127.0.0.1:16443",
 			},
 		},
@@ -361,7 +361,7 @@ func rows(nginx survey.Listener) map[string]row {
 		"a host of another cluster": {
 			change: func(w *world) {
 				w.member("n1")
-				w.on("n1", func(f *survey.Facts) { f.Drove.Cluster = "two" })
+				w.on("n1", func(f *survey.Facts) { f.Drover.Cluster = "two" })
 			},
 			want: []string{`FAIL foreign-cluster n1: it belongs to the cluster "two", not to "one"`},
 		},
@@ -385,12 +385,12 @@ func rows(nginx survey.Listener) map[string]row {
 		"others' leftovers": {
 			change: func(w *world) {
 				for _, h := range []string{"m1", "n1"} { // etcd's data is a master's business
-					w.on(h, func(f *survey.Facts) { f.Left.EtcdData = true })
+					w.on(h, func(f *survey.Facts) { f.Leftovers.EtcdData = true })
 				}
-				w.on("n1", func(f *survey.Facts) { f.Left.Kubernetes = []string{"kubelet.conf", "manifests", "pki"} })
+				w.on("n1", func(f *survey.Facts) { f.Leftovers.Kubernetes = []string{"kubelet.conf", "manifests", "pki"} })
 				w.on("n2", func(f *survey.Facts) {
-					f.Left.Kubernetes = []string{"pki"}
-					f.Left.CNI = []string{"10-bridge.conf", "10-calico.conflist", "87-podman.conflist"}
+					f.Leftovers.Kubernetes = []string{"pki"}
+					f.Leftovers.CNI = []string{"10-bridge.conf", "10-calico.conflist", "87-podman.conflist"}
 				})
 			},
 			want: []string{
@@ -404,8 +404,8 @@ func rows(nginx survey.Listener) map[string]row {
 		"what an interrupted run of drover's left": {
 			change: func(w *world) {
 				w.on("m1", func(f *survey.Facts) {
-					f.Left = survey.Left{Kubernetes: []string{"scheduler.conf"}, CNI: []string{calicoCNIConfig}, EtcdData: true}
-					f.Drove = survey.Drove{Began: true, Etcd: true}
+					f.Leftovers = survey.Leftovers{Kubernetes: []string{"scheduler.conf"}, CNI: []string{calicoCNIConfig}, EtcdData: true}
+					f.Drover = survey.DroverState{Began: true, Etcd: true}
 				})
 			},
 		},

@@ -37,7 +37,7 @@ func osUnproven(_ *inventory.Cluster, s subject) diag.Problems {
 // systemdMissing reports a host without a working systemd, which runs all components.
 func systemdMissing(_ *inventory.Cluster, s subject) diag.Problems {
 	there, asked := s.facts.Commands["systemctl"]
-	switch why := s.facts.SystemdSilent; {
+	switch why := s.facts.SystemdError; {
 	case asked && !there:
 		return diag.Problems{{
 			Measured: "no systemctl", Wanted: "systemd",
@@ -199,7 +199,7 @@ func readOnly(_ *inventory.Cluster, s subject) diag.Problems {
 
 // sudoLogs reports sudo I/O logging, which would record keys and passwords.
 func sudoLogs(_ *inventory.Cluster, s subject) diag.Problems {
-	if why := s.facts.SudoSilent; why != "" {
+	if why := s.facts.SudoError; why != "" {
 		return diag.Problems{{
 			Measured: "not known", Wanted: "no log of what is sent",
 			Summary: fmt.Sprintf("sudo does not tell whether it logs there what %s sends, which holds keys and passwords: %s", s.facts.Login, why),

@@ -88,8 +88,8 @@ type State struct {
 // Running reports whether the agent is running.
 func (s State) Running() bool { return s.PID != 0 }
 
-// Look is the result of a query of an agent.
-type Look struct {
+// Status is the result of a query of an agent.
+type Status struct {
 	Agent
 	State
 	// Managed is what the agent manages on the host.
@@ -108,10 +108,10 @@ const (
 )
 
 // LookAt queries an agent and, if managed is set, what it manages.
-func LookAt(ctx context.Context, h host.Reader, a Agent, managed bool) (Look, error) {
+func LookAt(ctx context.Context, h host.Reader, a Agent, managed bool) (Status, error) {
 	want := ""
 	if managed {
-		want, a = "yes", Agent{Program: a.Program} // LookAt then also needs the path of the catalog
+		want, a = "yes", Agent{Program: a.Program} // the path of the catalog must be queried too
 	}
 	at := installOf(a.Program)
 	script := header("# drover puppet look", [][2]string{
@@ -119,7 +119,7 @@ func LookAt(ctx context.Context, h host.Reader, a Agent, managed bool) (Look, er
 	}) + stateScript + lookScript
 	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script), Limit: queryLimit})
 	if err != nil {
-		return Look{}, err
+		return Status{}, err
 	}
 	l, err := parse(res, a)
 	if err != nil {
@@ -139,8 +139,8 @@ func header(name string, variables [][2]string) string {
 }
 
 // parse parses the output of the scripts.
-func parse(res host.Result, a Agent) (Look, error) {
-	l := Look{Agent: a}
+func parse(res host.Result, a Agent) (Status, error) {
+	l := Status{Agent: a}
 	agent, err := res.Section(marker, "agent")
 	if err != nil {
 		return l, err
@@ -157,7 +157,7 @@ func parse(res host.Result, a Agent) (Look, error) {
 	return l, nil
 }
 
-func (l *Look) line(word, rest string) (err error) {
+func (l *Status) line(word, rest string) (err error) {
 	switch word {
 	case "setting":
 		name, value, _ := strings.Cut(rest, " = ")

@@ -64,7 +64,7 @@ func (o Hold) Take(ctx context.Context, w host.Writer, a Agent) (Agent, error) {
 }
 
 // disable disables the agent, unless it is disabled already.
-func (o Hold) disable(ctx context.Context, w host.Writer, a Agent) (Look, error) {
+func (o Hold) disable(ctx context.Context, w host.Writer, a Agent) (Status, error) {
 	script := header("# drover puppet hold", [][2]string{
 		{"marker", marker}, {"lock", a.RunLock}, {"disabled", a.Lock},
 		{"run", o.Run.ID}, {"since", o.Run.Since.UTC().Format(time.RFC3339)}, {"message", o.Run.Reason()},
@@ -72,7 +72,7 @@ func (o Hold) disable(ctx context.Context, w host.Writer, a Agent) (Look, error)
 	}) + stateScript + "drover() {\n" + holdScript + "}\ndrover\n" // a truncated script does nothing
 	res, err := w.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script), Limit: queryLimit})
 	if err != nil {
-		return Look{}, fmt.Errorf("disabling Puppet's agent: %w", err)
+		return Status{}, fmt.Errorf("disabling Puppet's agent: %w", err)
 	}
 	l, err := parse(res, a)
 	if err == nil && !l.Disabled {

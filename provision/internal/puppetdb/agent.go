@@ -10,11 +10,10 @@ import (
 	"time"
 )
 
-// Access is how PuppetDB is reached.
+// Access holds PuppetDB's URL and the TLS files for it.
 type Access struct {
-	URL string // https://HOST:PORT, or http:// to this machine
-	// Files of the certificate that is shown, its key, and the authority that
-	// PuppetDB's certificate is of. Plain HTTP needs none.
+	URL string // https://HOST:PORT, or http:// on loopback
+	// Paths of the client certificate, its key and the CA certificate. Plain HTTP needs none.
 	Cert, Key, CA string
 }
 
@@ -23,12 +22,10 @@ var settings = []string{"hostcert", "hostprivkey", "localcacert"}
 
 func (a *Access) fields() []*string { return []*string{&a.Cert, &a.Key, &a.CA} }
 
-// agentLimit is how long Puppet may take to say where its files are: it is a second
-// or two of starting Ruby.
+// agentLimit is the timeout of `puppet config print`, which usually takes a second or two.
 const agentLimit = 20 * time.Second
 
-// WithAgent is the access with the files of this machine's Puppet agent for those that
-// are not given. Where they are differs between distributions, so Puppet is asked.
+// WithAgent fills in missing paths from the local Puppet agent. It asks Puppet because they differ between distributions.
 func (a Access) WithAgent(ctx context.Context) (Access, error) {
 	if !strings.HasPrefix(a.URL, "https:") || a.Cert != "" && a.Key != "" && a.CA != "" {
 		return a, nil
@@ -36,7 +33,7 @@ func (a Access) WithAgent(ctx context.Context) (Access, error) {
 	puppet, err := exec.LookPath("puppet")
 	if err != nil {
 		if puppet, err = exec.LookPath("/opt/puppetlabs/bin/puppet"); err != nil {
-			return a, errors.New("which certificate to show to PuppetDB is not known: this machine has no puppet to ask; give cert, key and ca")
+			return a, errors.New("no client certificate for PuppetDB: this machine has no puppet to ask; give cert, key and ca")
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, agentLimit)
@@ -60,7 +57,7 @@ func (a Access) WithAgent(ctx context.Context) (Access, error) {
 	return a, nil
 }
 
-// printed is a setting as `puppet config print` shows several: NAME = VALUE.
+// printed returns a setting from the NAME = VALUE lines of `puppet config print`.
 func printed(out []byte, name string) string {
 	for line := range strings.Lines(string(out)) {
 		if key, value, ok := strings.Cut(line, "="); ok && strings.TrimSpace(key) == name {

@@ -22,7 +22,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// Client asks one PuppetDB.
+// Client queries one PuppetDB.
 type Client struct {
 	http *http.Client
 	base string
@@ -30,16 +30,16 @@ type Client struct {
 	now  func() time.Time
 }
 
-// Bounds of one answer. A host's facts are some ten kilobytes.
+// Limits for one response. A host's facts take tens of kilobytes.
 const (
 	maxAnswer  = 256 << 20
 	maxRow     = 4 << 20
 	dialLimit  = 10 * time.Second
-	firstByte  = 60 * time.Second // PuppetDB sorts out the query before it says anything
-	maxExcerpt = 300              // of what it says when it refuses
+	firstByte  = 60 * time.Second // PuppetDB evaluates the query before it sends headers
+	maxExcerpt = 300              // bytes quoted from an error response
 )
 
-// Of is a client of an inventory's PuppetDB.
+// Of returns a client for the PuppetDB that the inventory configures.
 func Of(ctx context.Context, settings inventory.PuppetDB, now func() time.Time) (*Client, error) {
 	a, err := Access{URL: settings.URL, Cert: settings.Cert, Key: settings.Key, CA: settings.CA}.WithAgent(ctx)
 	if err != nil {
@@ -73,10 +73,10 @@ func Open(a Access, now func() time.Time) (*Client, error) {
 	}, nil
 }
 
-// Close lets go of the connection.
+// Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// loopbackOnly holds a name such as localhost to what it has to mean.
+// loopbackOnly rejects a connection if a name such as localhost resolved to an address that is not loopback.
 func loopbackOnly(_ context.Context, _, address string, _ syscall.RawConn) error {
 	name, _, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(name); err != nil || ip == nil || !ip.IsLoopback() {
@@ -88,7 +88,7 @@ func loopbackOnly(_ context.Context, _, address string, _ syscall.RawConn) error
 func (a Access) tls() (*tls.Config, error) {
 	pair, err := tls.LoadX509KeyPair(a.Cert, a.Key)
 	if err != nil {
-		return nil, fmt.Errorf("the certificate to show to PuppetDB: %w: run it as a user who may read %s, or give cert, key and ca", err, a.Key)
+		return nil, fmt.Errorf("the client certificate for PuppetDB: %w: run it as a user who may read %s, or give cert, key and ca", err, a.Key)
 	}
 	pem, err := os.ReadFile(a.CA)
 	if err != nil {
@@ -101,9 +101,9 @@ func (a Access) tls() (*tls.Config, error) {
 	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots, Certificates: []tls.Certificate{pair}}, nil
 }
 
-// ask sends a query to an entity's endpoint and takes its rows one by one. at is
-// PuppetDB's own time, by which its timestamps are judged.
-func (c *Client) ask(ctx context.Context, entity string, query any, row func(json.RawMessage) error) (at time.Time, err error) {
+// query queries an entity's endpoint and calls row for each result. at is PuppetDB's current time, for comparison with its
+// timestamps.
+func (c *Client) query(ctx context.Context, entity string, query any, row func(json.RawMessage) error) (at time.Time, err error) {
 	body, err := json.Marshal(map[string]any{"query": query})
 	if err != nil {
 		return at, err
@@ -115,33 +115,33 @@ func (c *Client) ask(ctx context.Context, entity string, query any, row func(jso
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("Accept", "application/json")
 	answer, err := c.http.Do(r)
-	// TLS 1.3 has a server refuse our certificate when the question is on its way already. Now
-	// and then the end of the connection is seen before the reason: it is asked for again.
+	// In TLS 1.3 the server rejects a client certificate after the request is sent. Sometimes the closed connection is noticed
+	// before the alert, so retry to get the real error.
 	for tries := 1; tries < 4 && errors.Is(err, net.ErrClosed) && ctx.Err() == nil; tries++ {
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		answer, err = c.http.Do(r)
 	}
-	if err == nil && ctx.Err() != nil { // a server may end its answer because the request was given up
+	if err == nil && ctx.Err() != nil { // the server may have ended the response because of the cancellation
 		answer.Body.Close()
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		return at, c.unanswered(ctx, entity, err)
+		return at, c.requestError(ctx, entity, err)
 	}
 	defer answer.Body.Close()
-	if err := c.refused(entity, answer); err != nil {
+	if err := c.checkResponse(entity, answer); err != nil {
 		return at, err
 	}
 	if at, err = http.ParseTime(answer.Header.Get("Date")); err != nil {
 		at = c.now()
 	}
 	if err := rows(answer.Body, row); err != nil {
-		return at, c.unanswered(ctx, entity, err)
+		return at, c.requestError(ctx, entity, err)
 	}
 	return at, nil
 }
 
-// rows takes an array's elements. It must be one, from the first byte to the last.
+// rows calls row for each element. The response must be exactly one complete JSON array.
 func rows(answer io.Reader, row func(json.RawMessage) error) error {
 	limited := &limit{r: answer, all: maxAnswer}
 	d := json.NewDecoder(limited)
@@ -168,7 +168,7 @@ func rows(answer io.Reader, row func(json.RawMessage) error) error {
 	return nil
 }
 
-// AnswerError is an answer that cannot be made out, or that ended early.
+// AnswerError is a malformed or truncated response.
 type AnswerError struct{ Err error }
 
 func (e *AnswerError) Error() string { return "its answer cannot be used: " + e.Err.Error() }
@@ -180,14 +180,14 @@ func badAnswer(err error, otherwise string) error {
 	case err == nil:
 		return &AnswerError{Err: errors.New(otherwise)}
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return &AnswerError{Err: errors.New("it ended before its end; PuppetDB's log tells why")}
+		return &AnswerError{Err: errors.New("it is truncated; see PuppetDB's log")}
 	case errors.As(err, &syntax):
 		return &AnswerError{Err: err}
 	}
 	return err
 }
 
-// limit bounds a row and the whole.
+// limit is a reader that limits the size of each row and of the whole response.
 type limit struct {
 	r        io.Reader
 	row, all int64
@@ -202,27 +202,27 @@ func (l *limit) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// refused is the error of an answer that is not the data.
-func (c *Client) refused(entity string, answer *http.Response) error {
+// checkResponse returns an error unless the response has status 200 and is JSON.
+func (c *Client) checkResponse(entity string, answer *http.Response) error {
 	if answer.StatusCode == http.StatusOK {
 		if kind, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type")); kind != "application/json" {
 			return fmt.Errorf("%s: it answers with %q and not with JSON: is this PuppetDB's URL?", c.host, kind)
 		}
 		return nil
 	}
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxExcerpt)) // what can be had of it
-	said := fmt.Errorf("asking PuppetDB for %s: it answers %s: %s", entity, answer.Status, strings.Join(strings.Fields(string(text)), " "))
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxExcerpt)) // a partial body is good enough
+	statusErr := fmt.Errorf("asking PuppetDB for %s: it answers %s: %s", entity, answer.Status, strings.Join(strings.Fields(string(text)), " "))
 	switch answer.StatusCode {
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return &host.AuthError{Host: c.host, Err: said, Fix: "add this machine's certname to PuppetDB's certificate-allowlist, or show another certificate: puppetdb { cert, key }"}
+		return &host.AuthError{Host: c.host, Err: statusErr, Fix: "add this machine's certname to PuppetDB's certificate-allowlist, or show another certificate: puppetdb { cert, key }"}
 	case http.StatusNotFound:
-		return fmt.Errorf("%s: %w: is this PuppetDB's URL?", c.host, said)
+		return fmt.Errorf("%s: %w: is this PuppetDB's URL?", c.host, statusErr)
 	}
-	return fmt.Errorf("%s: %w", c.host, said)
+	return fmt.Errorf("%s: %w", c.host, statusErr)
 }
 
-// unanswered is the error of a question without a whole answer.
-func (c *Client) unanswered(ctx context.Context, entity string, err error) error {
+// requestError classifies the error of a request that got no complete response.
+func (c *Client) requestError(ctx context.Context, entity string, err error) error {
 	var answer *AnswerError
 	var unverified *tls.CertificateVerificationError
 	var op *net.OpError
@@ -231,9 +231,9 @@ func (c *Client) unanswered(ctx context.Context, entity string, err error) error
 	case errors.As(err, &answer):
 		return fmt.Errorf("%s: %s: %w", c.host, what, err)
 	case errors.As(err, &unverified):
-		return &host.AuthError{Host: c.host, Err: fmt.Errorf("%s: %w", what, err), Fix: "see that the URL has the name that is in PuppetDB's certificate, and that ca is the authority it is of"}
+		return &host.AuthError{Host: c.host, Err: fmt.Errorf("%s: %w", what, err), Fix: "see that the URL has the name that is in PuppetDB's certificate, and that ca is the CA that signed it"}
 	case errors.As(err, &op) && op.Op == "remote error":
-		return &host.AuthError{Host: c.host, Err: fmt.Errorf("%s: it does not take the certificate that was shown: %w", what, err), Fix: "show one of the authority that PuppetDB trusts, which is Puppet's: puppetdb { cert, key }"}
+		return &host.AuthError{Host: c.host, Err: fmt.Errorf("%s: it rejects the client certificate: %w", what, err), Fix: "use one that Puppet's CA has signed: puppetdb { cert, key }"}
 	}
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause

@@ -138,8 +138,8 @@ func TestTrouble(t *testing.T) {
 		"refused":               {puppetdbtest.Trouble{Status: 403}, "403 Forbidden: something is wrong here", new(*host.AuthError)},
 		"broken":                {puppetdbtest.Trouble{Status: 500}, "500 Internal Server Error", nil},
 		"broken at the second":  {puppetdbtest.Trouble{Entity: "nodes", Status: 503}, "for nodes: it answers 503", nil},
-		"cut":                   {puppetdbtest.Trouble{Cut: true}, "it ended before its end", new(*puppetdb.AnswerError)},
-		"cut at the second":     {puppetdbtest.Trouble{Entity: "nodes", Cut: true}, "it ended before its end", new(*puppetdb.AnswerError)},
+		"cut":                   {puppetdbtest.Trouble{Cut: true}, "it is truncated", new(*puppetdb.AnswerError)},
+		"cut at the second":     {puppetdbtest.Trouble{Entity: "nodes", Cut: true}, "it is truncated", new(*puppetdb.AnswerError)},
 		"no list":               {puppetdbtest.Trouble{Raw: `{"error": "x"}`}, "it is not a list", new(*puppetdb.AnswerError)},
 		"no JSON":               {puppetdbtest.Trouble{Raw: "[nonsense]"}, "invalid character", new(*puppetdb.AnswerError)},
 		"empty":                 {puppetdbtest.Trouble{Raw: ""}, "", nil}, // no trouble
@@ -186,7 +186,7 @@ func TestTrust(t *testing.T) {
 		a     puppetdb.Access
 		words string
 	}{
-		"our certificate is a stranger's": {puppetdb.Access{URL: s.URL, Cert: cert, Key: key, CA: s.CA}, "does not take the certificate"},
+		"our certificate is a stranger's": {puppetdb.Access{URL: s.URL, Cert: cert, Key: key, CA: s.CA}, "rejects the client certificate"},
 		"its certificate is a stranger's": {puppetdb.Access{URL: s.URL, Cert: s.Cert, Key: s.Key, CA: other.CA}, "unknown authority"},
 		"its name is another":             {puppetdb.Access{URL: strings.Replace(s.URL, "127.0.0.1", "localhost", 1), Cert: s.Cert, Key: s.Key, CA: s.CA}, "not localhost"},
 	} {

@@ -1,9 +1,5 @@
-// Package puppetdb asks PuppetDB, over its query API v4, which hosts there are and
-// what their facts say. It asks in AST, PuppetDB's stable query language, and only
-// reads.
+// Package puppetdb is a read-only client of PuppetDB's query API v4. It uses the AST query language, which is the stable one.
 //
-// What it answers is believed, so the way to it is TLS with certificates at both
-// ends, or plain HTTP that does not leave this machine. Answers are bounded in time
-// and size, and one that ends early, as PuppetDB's do when a query fails half-way, is
-// an error and never a short list.
+// drover trusts the responses, so the client requires mutual TLS, or plain HTTP on loopback. Responses are limited in time and
+// size. PuppetDB truncates a response when a query fails halfway; that is an error, never a shorter list.
 package puppetdb

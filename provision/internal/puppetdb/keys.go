@@ -11,22 +11,20 @@ import (
 	"time"
 )
 
-// HostKeys are a host's SSH host keys by its ssh fact.
+// HostKeys holds the SSH host keys from a node's ssh fact.
 type HostKeys struct {
 	Keys []Key
 	Age  time.Duration // of the fact, by PuppetDB's clock
 }
 
-// Key is a public key as it goes over the wire.
+// Key is a public key in SSH wire format.
 type Key struct {
 	Type string // ssh-ed25519, …
 	Blob []byte
 }
 
-// Keys are the SSH host keys that a host's ssh fact tells, those first that are to be
-// preferred. The fact's fingerprints have a form of their own and are not needed: the
-// key itself is there. What cannot be read, and of what kind no host shows a key, is left
-// out: a host may say anything of itself, and must not spoil others' rows by that.
+// Keys returns the host keys in the node's ssh fact, preferred types first. Malformed and unsupported keys are skipped: a node
+// controls its own facts and must not be able to break the import of others.
 func (n Node) Keys() []Key {
 	raw, ok := n.dig("facts.ssh")
 	if !ok {
@@ -43,7 +41,7 @@ func (n Node) Keys() []Key {
 			continue
 		}
 		blob, err := base64.StdEncoding.DecodeString(one.Key)
-		if t := wireType(blob); err == nil && rank(t) < len(kinds) && (one.Type == "" || t == one.Type) {
+		if t := wireType(blob); err == nil && rank(t) < len(keyTypes) && (one.Type == "" || t == one.Type) {
 			keys = append(keys, Key{t, blob})
 		}
 	}
@@ -51,18 +49,18 @@ func (n Node) Keys() []Key {
 	return keys
 }
 
-// kinds are those of host keys, as sshd prefers them. DSA is nothing that is still offered.
-var kinds = [...]string{"ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa"}
+// keyTypes lists the supported key types in order of preference. DSA is obsolete.
+var keyTypes = [...]string{"ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa"}
 
-// rank is the place of a kind, and after all of them of any other.
+// rank returns the preference of a key type. Unsupported types come last.
 func rank(keyType string) int {
-	if i := slices.Index(kinds[:], keyType); i >= 0 {
+	if i := slices.Index(keyTypes[:], keyType); i >= 0 {
 		return i
 	}
-	return len(kinds)
+	return len(keyTypes)
 }
 
-// wireType is the type that a key names itself: the first string in it.
+// wireType returns the key type, which is the first string of the wire format.
 func wireType(blob []byte) string {
 	if len(blob) < 4 {
 		return ""
@@ -74,10 +72,10 @@ func wireType(blob []byte) string {
 	return string(blob[4 : 4+n])
 }
 
-// Line is the key as a known_hosts line has it: its type, and itself in base64.
+// Line formats the key as in known_hosts: type and base64.
 func (k Key) Line() string { return k.Type + " " + base64.StdEncoding.EncodeToString(k.Blob) }
 
-// Fingerprint is that of a key's line, as ssh shows it; empty when there is none.
+// Fingerprint returns the SHA256 fingerprint of a key in the format of Line. Invalid input is returned unchanged.
 func Fingerprint(line string) string {
 	_, text, _ := strings.Cut(line, " ")
 	blob, err := base64.StdEncoding.DecodeString(text)

@@ -8,32 +8,31 @@ import (
 	"time"
 )
 
-// Node is what PuppetDB knows of a host.
+// Node is PuppetDB's record of a host.
 type Node struct {
 	Certname   string
 	FactsAt    time.Time         // when PuppetDB got its facts; zero: it has none
-	Extensions map[string]string // of its certificate, which Puppet's authority has signed
+	Extensions map[string]string // certificate extensions, signed by Puppet's CA
 	Status     Status
 
 	parts map[string]json.RawMessage
 }
 
-// Status is how a host's agent is doing.
+// Status is the state of a node and of its agent's last run.
 type Status struct {
-	Known       bool // PuppetDB has the host at all
+	Known       bool // PuppetDB has a record of the node
 	Deactivated time.Time
 	Expired     time.Time
-	Report      string // of the latest one: failed, changed, unchanged, or "" when there is none
-	NoopPending bool   // it would have changed something, but for noop
-	// CachedOnFailure says that it ran with an old catalog, as it got no new one.
+	Report      string // status of the latest report: failed, changed, unchanged, or "" if there is none
+	NoopPending bool   // noop mode held back changes
+	// CachedOnFailure means that the agent used its cached catalog because it could not get a new one.
 	CachedOnFailure bool
 }
 
-// Active reports whether PuppetDB has the host and takes it for one that is in use.
+// Active reports whether the node is known and neither deactivated nor expired.
 func (s Status) Active() bool { return s.Known && s.Deactivated.IsZero() && s.Expired.IsZero() }
 
-// readNode reads a row of the inventory entity. What was asked for by a path has that
-// path as its key; a row that was not projected has it nested: both are read.
+// readNode parses a row of the inventory entity. It accepts both dotted keys, which projections produce, and nested objects.
 func readNode(raw json.RawMessage) (Node, error) {
 	var n Node
 	if err := json.Unmarshal(raw, &n.parts); err != nil {
@@ -43,7 +42,7 @@ func readNode(raw json.RawMessage) (Node, error) {
 		return n, errors.Join(errors.New("it has no certname"), err)
 	}
 	var err error
-	if n.FactsAt, err = stamp(n.parts["timestamp"]); err != nil {
+	if n.FactsAt, err = parseTime(n.parts["timestamp"]); err != nil {
 		return n, fmt.Errorf("%s: timestamp: %w", n.Certname, err)
 	}
 	n.Extensions = map[string]string{}
@@ -67,8 +66,7 @@ func (n Node) text(key string, dst *string) error {
 	return nil
 }
 
-// Text is the text at a path such as facts.networking.ip; ok is false where there is
-// none.
+// Text returns the string at a path such as facts.networking.ip. ok is false if it is missing or empty.
 func (n Node) Text(path string) (text string, ok bool) {
 	raw, ok := n.dig(path)
 	if !ok || json.Unmarshal(raw, &text) != nil {
@@ -77,7 +75,7 @@ func (n Node) Text(path string) (text string, ok bool) {
 	return text, text != ""
 }
 
-// dig is what is at a path.
+// dig returns the value at a dotted path.
 func (n Node) dig(path string) (json.RawMessage, bool) {
 	parts := strings.Split(path, ".")
 	for i := len(parts); i > 0; i-- {
@@ -116,10 +114,10 @@ func readStatus(raw json.RawMessage) (certname string, s Status, err error) {
 		return "", s, errors.New("it has no certname")
 	}
 	s.Known = true
-	if s.Deactivated, err = stamp(row.Deactivated); err != nil {
+	if s.Deactivated, err = parseTime(row.Deactivated); err != nil {
 		return "", s, fmt.Errorf("%s: deactivated: %w", row.Certname, err)
 	}
-	if s.Expired, err = stamp(row.Expired); err != nil {
+	if s.Expired, err = parseTime(row.Expired); err != nil {
 		return "", s, fmt.Errorf("%s: expired: %w", row.Certname, err)
 	}
 	if row.Report != nil {
@@ -130,8 +128,8 @@ func readStatus(raw json.RawMessage) (certname string, s Status, err error) {
 	return row.Certname, s, nil
 }
 
-// stamp reads a point in time; null and nothing are none.
-func stamp(raw json.RawMessage) (time.Time, error) {
+// parseTime parses a timestamp. A null or missing one is the zero time.
+func parseTime(raw json.RawMessage) (time.Time, error) {
 	if len(raw) == 0 || string(raw) == "null" {
 		return time.Time{}, nil
 	}

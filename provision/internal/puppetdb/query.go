@@ -8,10 +8,8 @@ import (
 	"time"
 )
 
-// Hosts asks for the hosts of a cluster, by their certificates, with the facts that
-// paths lead to; hosts that PuppetDB has deactivated or that are expired are among
-// them. others are asked how they are as well, whatever cluster they are of. at is
-// PuppetDB's time.
+// Hosts returns the nodes whose certificate names the cluster, including deactivated and expired ones, with the facts at paths.
+// statuses also covers the certnames in others. at is PuppetDB's current time.
 func (c *Client) Hosts(ctx context.Context, cluster string, paths, others []string) (nodes []Node, statuses map[string]Status, at time.Time, err error) {
 	fields := []string{"certname", "timestamp", "trusted.extensions", "facts.ssh"}
 	for _, p := range paths {
@@ -22,7 +20,7 @@ func (c *Client) Hosts(ctx context.Context, cluster string, paths, others []stri
 	query := []any{"extract", fields, []any{"and",
 		[]any{"=", "trusted.extensions.pp_cluster", cluster},
 		[]any{"=", "node_state", "any"}}}
-	at, err = c.ask(ctx, "inventory", query, func(raw json.RawMessage) error {
+	at, err = c.query(ctx, "inventory", query, func(raw json.RawMessage) error {
 		n, err := readNode(raw)
 		nodes = append(nodes, n)
 		return err
@@ -38,7 +36,7 @@ func (c *Client) Hosts(ctx context.Context, cluster string, paths, others []stri
 	slices.Sort(names)
 	for some := range slices.Chunk(slices.Compact(names), namesAtOnce) {
 		query := []any{"and", oneOf(some), []any{"=", "node_state", "any"}}
-		if _, err := c.ask(ctx, "nodes", query, func(raw json.RawMessage) error {
+		if _, err := c.query(ctx, "nodes", query, func(raw json.RawMessage) error {
 			name, s, err := readStatus(raw)
 			statuses[name] = s
 			return err
@@ -58,20 +56,19 @@ const namesAtOnce = 1000
 
 func oneOf(names []string) []any { return []any{"in", "certname", []any{"array", names}} }
 
-// topOf is the fact that a path begins with; of the extensions there is but one.
+// topOf returns the first two elements of a path, such as facts.networking or trusted.extensions.
 func topOf(path string) string {
 	parts := strings.SplitN(path, ".", 3)
 	return strings.Join(parts[:min(2, len(parts))], ".")
 }
 
-// Keys asks for the SSH host keys of hosts that are active, by certname. Of a host
-// that is not among the answers PuppetDB has no facts, or does not take it for active.
+// Keys returns SSH host keys by certname. Nodes that are inactive or have no facts are omitted.
 func (c *Client) Keys(ctx context.Context, certnames []string) (map[string]HostKeys, error) {
 	all := map[string]HostKeys{}
 	for some := range slices.Chunk(certnames, namesAtOnce) {
 		var nodes []Node
 		query := []any{"extract", []string{"certname", "timestamp", "facts.ssh"}, []any{"and", oneOf(some), []any{"=", "node_state", "active"}}}
-		at, err := c.ask(ctx, "inventory", query, func(raw json.RawMessage) error {
+		at, err := c.query(ctx, "inventory", query, func(raw json.RawMessage) error {
 			n, err := readNode(raw)
 			nodes = append(nodes, n)
 			return err

@@ -1,5 +1,5 @@
-// Package reach tries whether hosts reach each other on the ports they will need.
+// Package reach tests whether hosts can connect to each other on the ports that the cluster needs.
 //
-// A host is asked to connect as its sshd does for a tunnel: no program is needed
-// there. Where no program listens yet, a listener does until all ports were tried.
+// Connections are opened through sshd's TCP forwarding, so no program is needed on the source host. Ports that are not open yet
+// get a temporary listener.
 package reach

@@ -19,32 +19,31 @@ import (
 	"github.com/droverctl/drover/provision/internal/preflight"
 )
 
-// Host connects to an address as from the host itself.
+// Host opens TCP connections that originate on a remote host.
 type Host interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Listen has a host listen on addresses of its own, as listener.Start does.
+// Listen starts a temporary listener on the named host; see listener.Start.
 type Listen func(ctx context.Context, name string, at []netip.AddrPort) (stop func(context.Context) error, err error)
 
 const (
 	// connectLimit is how long one connection may take: a lost SYN is sent again after
 	// a second.
 	connectLimit = 3 * time.Second
-	// lookLimit is how long all of them may take.
-	lookLimit = 20 * time.Second
-	// atOnce is how many connections are tried, or hosts asked, at the same time.
-	atOnce = 128
+	// totalLimit is the time limit for all connections together.
+	totalLimit = 20 * time.Second
+	// maxConcurrent limits concurrent connections and commands.
+	maxConcurrent = 128
 )
 
-// Look tries all links. It has hosts listen where nobody does, and when it returns
-// none of them listens any more; the error is that of one that still may, for a
-// while.
+// Look tests all links. It starts temporary listeners where needed and stops them before it returns. An error means that a
+// listener could not be stopped; it then exits by itself.
 func Look(ctx context.Context, hosts map[string]Host, listen Listen, links []preflight.Link) (preflight.Reach, error) {
-	l := look{hosts: hosts, start: listen, reach: preflight.Reach{CannotConnect: map[string]string{}, CannotListen: map[string]string{}, NoForwarding: map[string]bool{}}}
-	ears := l.listen(ctx, links)
+	l := tester{hosts: hosts, start: listen, reach: preflight.Reach{CannotConnect: map[string]string{}, CannotListen: map[string]string{}, NoForwarding: map[string]bool{}}}
+	listeners := l.listen(ctx, links)
 	attempts := l.try(ctx, links)
-	err := l.end(ctx, ears)
+	err := l.stopListeners(ctx, listeners)
 	for _, a := range attempts {
 		if l.reach.CannotConnect[a.From] == "" && (a.Listener != preflight.NotListening || l.reach.CannotListen[a.To] == "") {
 			l.reach.Attempts = append(l.reach.Attempts, a)
@@ -53,30 +52,30 @@ func Look(ctx context.Context, hosts map[string]Host, listen Listen, links []pre
 	return l.reach, err
 }
 
-type look struct {
+type tester struct {
 	hosts map[string]Host
 	start Listen
 	mu    sync.Mutex
 	reach preflight.Reach
 }
 
-// blind notes why a host could not be looked at, the first reason.
-func (l *look) blind(whose map[string]string, name string, err error) {
+// recordError records the first reason why a host could not be tested.
+func (l *tester) recordError(reasons map[string]string, name string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if whose[name] == "" {
-		whose[name] = err.Error()
+	if reasons[name] == "" {
+		reasons[name] = err.Error()
 	}
 }
 
-// ear is a host that listens until it is stopped.
-type ear struct {
+// tempListener is a temporary listener on a host.
+type tempListener struct {
 	host string
 	stop func(context.Context) error
 }
 
-// listen has hosts listen on the ports of links where nobody does.
-func (l *look) listen(ctx context.Context, links []preflight.Link) []ear {
+// listen starts temporary listeners on the destination ports that are not open.
+func (l *tester) listen(ctx context.Context, links []preflight.Link) []tempListener {
 	ports := map[string][]netip.AddrPort{}
 	known := map[netip.AddrPort]bool{}
 	for _, k := range links {
@@ -85,39 +84,39 @@ func (l *look) listen(ctx context.Context, links []preflight.Link) []ear {
 			ports[k.To] = append(ports[k.To], k.At)
 		}
 	}
-	var ears []ear
+	var listeners []tempListener
 	var g errgroup.Group
-	g.SetLimit(atOnce)
+	g.SetLimit(maxConcurrent)
 	for name, at := range ports {
 		g.Go(func() error {
 			stop, err := l.start(ctx, name, at)
 			if err != nil {
-				l.blind(l.reach.CannotListen, name, err)
+				l.recordError(l.reach.CannotListen, name, err)
 			}
 			var refused *host.ExitError
 			if stop == nil || errors.As(err, &refused) {
 				return nil
 			}
-			l.mu.Lock() // where it is not known whether it listens, it is ended as well
+			l.mu.Lock() // after any other error it may be running, and must be stopped too
 			defer l.mu.Unlock()
-			ears = append(ears, ear{name, stop})
+			listeners = append(listeners, tempListener{name, stop})
 			return nil
 		})
 	}
-	_ = g.Wait() // who could not is deaf
-	return ears
+	_ = g.Wait() // errors are in CannotListen
+	return listeners
 }
 
-// end ends the listeners. One that had ended before proves nothing.
-func (l *look) end(ctx context.Context, ears []ear) error {
-	errs := make([]error, len(ears))
+// stopListeners stops the listeners. If one exited early, the results for its host are discarded.
+func (l *tester) stopListeners(ctx context.Context, listeners []tempListener) error {
+	errs := make([]error, len(listeners))
 	var g errgroup.Group
-	g.SetLimit(atOnce)
-	for i, e := range ears {
+	g.SetLimit(maxConcurrent)
+	for i, e := range listeners {
 		g.Go(func() error {
 			err := e.stop(ctx)
 			if err != nil {
-				l.blind(l.reach.CannotListen, e.host, err)
+				l.recordError(l.reach.CannotListen, e.host, err)
 			}
 			if !errors.Is(err, listener.ErrEnded) {
 				errs[i] = err
@@ -129,45 +128,45 @@ func (l *look) end(ctx context.Context, ears []ear) error {
 	return errors.Join(errs...)
 }
 
-// try tries the links, all at once as far as that goes.
-func (l *look) try(ctx context.Context, links []preflight.Link) []preflight.Attempt {
-	ctx, cancel := context.WithTimeoutCause(ctx, lookLimit, fmt.Errorf("trying all ports took more than %s", lookLimit))
+// try tests the links concurrently.
+func (l *tester) try(ctx context.Context, links []preflight.Link) []preflight.Attempt {
+	ctx, cancel := context.WithTimeoutCause(ctx, totalLimit, fmt.Errorf("trying all ports took more than %s", totalLimit))
 	defer cancel()
 	out := make([]preflight.Attempt, len(links))
 	var g errgroup.Group
-	g.SetLimit(atOnce)
+	g.SetLimit(maxConcurrent)
 	for i, k := range links {
 		g.Go(func() error {
 			outcome, err := try(ctx, l.hosts[k.From].DialContext, k.At)
-			var not *host.TunnelError
+			var tunnelErr *host.TunnelError
 			switch {
-			case errors.As(err, &not) && not.Forbidden:
-				l.blind(l.reach.CannotConnect, k.From, not)
+			case errors.As(err, &tunnelErr) && tunnelErr.Forbidden:
+				l.recordError(l.reach.CannotConnect, k.From, tunnelErr)
 				l.mu.Lock()
 				l.reach.NoForwarding[k.From] = true
 				l.mu.Unlock()
 			case err != nil:
-				l.blind(l.reach.CannotConnect, k.From, err)
+				l.recordError(l.reach.CannotConnect, k.From, err)
 			}
 			out[i] = preflight.Attempt{Link: k, Outcome: outcome}
 			return nil
 		})
 	}
-	_ = g.Wait() // who could not is mute
-	// An sshd may permit some connections (PermitOpen): those count that drover needs.
+	_ = g.Wait() // errors are in CannotConnect
+	// With PermitOpen, sshd may forbid only some destinations. What matters is the API server's port.
 	for name := range l.reach.NoForwarding {
 		i := slices.IndexFunc(links, func(k preflight.Link) bool { return k.To == name })
-		var not *host.TunnelError
+		var tunnelErr *host.TunnelError
 		if i < 0 {
 			delete(l.reach.NoForwarding, name)
-		} else if _, err := try(ctx, l.hosts[name].DialContext, netip.AddrPortFrom(links[i].At.Addr(), manifests.APIServerPort)); !errors.As(err, &not) {
+		} else if _, err := try(ctx, l.hosts[name].DialContext, netip.AddrPortFrom(links[i].At.Addr(), manifests.APIServerPort)); !errors.As(err, &tunnelErr) {
 			delete(l.reach.NoForwarding, name)
 		}
 	}
 	return out
 }
 
-// try has a host connect to an address; an error says that it could not be asked to.
+// try connects from a host to an address. An error means that the test could not be run.
 func try(ctx context.Context, dial func(ctx context.Context, network, addr string) (net.Conn, error), at netip.AddrPort) (preflight.Outcome, error) {
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
@@ -175,15 +174,15 @@ func try(ctx context.Context, dial func(ctx context.Context, network, addr strin
 	limited, cancel := context.WithTimeout(ctx, connectLimit)
 	defer cancel()
 	conn, err := dial(limited, "tcp", at.String())
-	var not *host.TunnelError
+	var tunnelErr *host.TunnelError
 	switch {
 	case err == nil:
 		conn.Close()
 		return preflight.Connected, nil
-	case errors.As(err, &not) && not.Forbidden:
+	case errors.As(err, &tunnelErr) && tunnelErr.Forbidden:
 		return "", err
-	case errors.As(err, &not):
-		return outcome(not.Said), nil
+	case errors.As(err, &tunnelErr):
+		return outcome(tunnelErr.Message), nil
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
 	case limited.Err() != nil:
@@ -192,8 +191,7 @@ func try(ctx context.Context, dial func(ctx context.Context, network, addr strin
 	return "", err
 }
 
-// Answers is nil when whoever has an address answers a host, be it that nobody listens
-// there.
+// Answers returns nil if a machine responds at the address, even by refusing the connection.
 func Answers(ctx context.Context, dial func(ctx context.Context, network, addr string) (net.Conn, error), at netip.AddrPort) error {
 	outcome, err := try(ctx, dial, at)
 	switch {
@@ -205,27 +203,26 @@ func Answers(ctx context.Context, dial func(ctx context.Context, network, addr s
 	return fmt.Errorf("%s does not answer: %s", at.Addr(), outcome)
 }
 
-// Silent reports whether a host gets no answer at all from an address; an error says that it
-// could not be asked to connect.
+// Silent reports whether a connection to the address times out. An error means that the test could not be run.
 func Silent(ctx context.Context, dial func(ctx context.Context, network, addr string) (net.Conn, error), at netip.AddrPort) (bool, error) {
 	outcome, err := try(ctx, dial, at)
 	return outcome == preflight.TimedOut, err
 }
 
-// Ask has a host connect to an address; an error says that it could not be asked to.
+// Ask connects from a host to an address. An error means that the test could not be run.
 func Ask(ctx context.Context, h Host, at netip.AddrPort) (preflight.Outcome, error) {
 	return try(ctx, h.DialContext, at)
 }
 
-// outcome reads what sshd says: the words of the C library.
-func outcome(said string) preflight.Outcome {
+// outcome classifies the strerror text that sshd returns.
+func outcome(message string) preflight.Outcome {
 	for words, o := range map[string]preflight.Outcome{
 		"connection refused": preflight.Refused, "timed out": preflight.TimedOut,
 		"no route to host": preflight.NoRoute, "network is unreachable": preflight.NoRoute,
 	} {
-		if strings.Contains(strings.ToLower(said), words) {
+		if strings.Contains(strings.ToLower(message), words) {
 			return o
 		}
 	}
-	return preflight.Outcome(said)
+	return preflight.Outcome(message)
 }

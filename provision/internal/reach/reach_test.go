@@ -51,7 +51,7 @@ func (m machine) DialContext(ctx context.Context, _, addr string) (net.Conn, err
 		err, blocked = context.Cause(ctx), true
 	}
 	if err == nil && !heard {
-		err = &host.TunnelError{Said: "Connection refused"}
+		err = &host.TunnelError{Message: "Connection refused"}
 	}
 	if err != nil || blocked {
 		return nil, &host.UnreachableError{Host: m.Name(), Op: "opening a tunnel", Err: err}
@@ -126,9 +126,9 @@ func TestLook(t *testing.T) {
 		n := newNetwork()
 		n.ears["somebody's own"] = "10.0.0.3:10250"
 		n.blocked["b 10.0.0.1:6443"] = errSilent
-		n.blocked["c 10.0.0.1:6443"] = &host.TunnelError{Said: "No route to host"}
-		n.blocked["a 10.0.0.5:179"] = &host.TunnelError{Said: "Connection timed out"}
-		n.blocked["b 10.0.0.5:179"] = &host.TunnelError{Said: "Protocol not available"}
+		n.blocked["c 10.0.0.1:6443"] = &host.TunnelError{Message: "No route to host"}
+		n.blocked["a 10.0.0.5:179"] = &host.TunnelError{Message: "Connection timed out"}
+		n.blocked["b 10.0.0.5:179"] = &host.TunnelError{Message: "Protocol not available"}
 		hosts := n.with(t, "a", "b", "c")
 		began := time.Now()
 		r, err := Look(t.Context(), hosts, listen(hosts), []preflight.Link{
@@ -165,7 +165,7 @@ func TestLookWhereItCannot(t *testing.T) {
 	hosts := n.with(t, "a", "b", "c", "d")
 	n.fail["b"] = host.Result{Exit: 1, Stderr: []byte("Failed to find executable systemd-socket-activate")}
 	for _, at := range []string{"10.0.0.4:179", "10.0.0.5:179"} {
-		n.blocked["c "+at] = &host.TunnelError{Forbidden: true, Said: "open failed"}
+		n.blocked["c "+at] = &host.TunnelError{Forbidden: true, Message: "open failed"}
 	}
 	hosts["d"].(machine).HandleScript("# drover unlisten", func(*hosttest.State, hosttest.Call) host.Result {
 		return host.Result{Stdout: []byte("inactive\n")}
@@ -180,7 +180,7 @@ func TestLookWhereItCannot(t *testing.T) {
 	if d := cmp.Diff(map[string]preflight.Outcome{"a 10.0.0.2:10250": preflight.Refused}, outcomes(r)); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
-	for of, want := range map[string]string{"c": "AllowTcpForwarding", "b": "systemd-socket-activate", "d": "ended too early"} {
+	for of, want := range map[string]string{"c": "AllowTcpForwarding", "b": "systemd-socket-activate", "d": "exited too early"} {
 		if why := r.CannotConnect[of] + r.CannotListen[of]; !strings.Contains(why, want) {
 			t.Errorf("%s: %q", of, why)
 		}
@@ -203,7 +203,7 @@ func TestLookEnds(t *testing.T) {
 		}
 		began := time.Now()
 		r, err := Look(t.Context(), hosts, listen(hosts), links)
-		if took := time.Since(began); err != nil || took > lookLimit || len(n.ears) > 0 || !strings.Contains(r.CannotConnect["a"], "took more than") || len(r.Attempts) > 0 {
+		if took := time.Since(began); err != nil || took > totalLimit || len(n.ears) > 0 || !strings.Contains(r.CannotConnect["a"], "took more than") || len(r.Attempts) > 0 {
 			t.Errorf("%s, %v, %v, %v", took, err, n.ears, r.CannotConnect)
 		}
 

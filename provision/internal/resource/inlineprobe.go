@@ -35,7 +35,7 @@ func (w Env) RunLast(ctx context.Context, h host.Writer, script string, limit ti
 
 // WriteLast writes files as the last command of a change on a host, followed by the probe.
 func (w Env) WriteLast(ctx context.Context, h host.Writer, files ...host.File) error {
-	also, ok := h.(host.WritesAndLooks)
+	also, ok := h.(host.WriteProber)
 	if w.InlineProbe == nil || !ok {
 		return h.WriteFiles(ctx, files)
 	}

@@ -172,7 +172,7 @@ func TestRealSSHD(t *testing.T) {
 	t.Run("tunnel", func(t *testing.T) { realTunnel(t, dial(t, r.target("root", known), bare(t))) })
 	t.Run("no tunnel", func(t *testing.T) {
 		for user, want := range map[string]host.TunnelError{
-			"root": {Said: "Connection refused"}, "free": {Forbidden: true, Said: "open failed"},
+			"root": {Message: "Connection refused"}, "free": {Forbidden: true, Message: "open failed"},
 		} {
 			_, err := dial(t, r.target(user, known), bare(t)).DialContext(t.Context(), "tcp", "127.0.0.1:1")
 			var got *host.TunnelError

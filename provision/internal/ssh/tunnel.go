@@ -22,7 +22,7 @@ func (c *Conn) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	case err == nil:
 		return newTunnel(remote, addr), nil
 	case errors.As(err, &refused):
-		err := &host.TunnelError{Forbidden: refused.Reason == ssh.Prohibited, Said: refused.Message}
+		err := &host.TunnelError{Forbidden: refused.Reason == ssh.Prohibited, Message: refused.Message}
 		if !err.Forbidden {
 			return nil, c.unreachable(op, err)
 		}

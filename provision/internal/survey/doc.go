@@ -1,8 +1,6 @@
-// Package survey looks at what a host is, as against what drover has put there,
-// which is package facts' business: its system, its clock, its network, its
-// disks, who listens on it, and what another cluster left behind.
+// Package survey gathers general facts about a host: operating system, clock, network, disks, listening sockets and leftovers of
+// other clusters. Package facts, in contrast, probes the resources that drover manages.
 //
-// One read-only script, one round trip. It asks for POSIX sh, coreutils, find
-// and systemd; what else it can use (ip, getent) it does without where it is
-// missing, and the facts say so.
+// A survey is one read-only script and one round trip. It needs POSIX sh, coreutils, find and systemd. ip and getent are
+// optional; without them the corresponding facts are unknown.
 package survey

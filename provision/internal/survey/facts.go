@@ -8,74 +8,71 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// Facts is what one host is. The JSON names are what `drover facts -o json`
-// prints; they change only together with its schema version.
+// Facts describes a host. `drover facts -o json` prints it, so the JSON names change only with the schema version.
 type Facts struct {
 	Host   string `json:"host"`
 	OS     OS     `json:"os"`
 	Kernel string `json:"kernel"`
-	Arch   string `json:"arch"` // as uname -m has it
+	Arch   string `json:"arch"` // from uname -m
 	CPUs   int    `json:"cpus"`
 	Memory int64  `json:"memory_bytes"`
-	Swap   int64  `json:"swap_bytes"` // that is on
+	Swap   int64  `json:"swap_bytes"` // active swap
 	Clock  Clock  `json:"clock"`
-	// Conntrack is how many connections the kernel tracks at most; 0 before it tracks any.
+	// Conntrack is nf_conntrack_max, or 0 if connection tracking is not loaded.
 	Conntrack int64 `json:"conntrack_max,omitempty"`
-	// Login is the user drover logs in as; with sudo, when that is not root.
+	// Login is the SSH user. Sudo reports whether commands run through sudo.
 	Login string `json:"login"`
 	Sudo  bool   `json:"sudo"`
-	// SudoLogs are sudo's settings by which it writes down what drover sends and is answered.
+	// SudoLogs lists the active sudo settings that log the input or output of commands.
 	SudoLogs []string `json:"sudo_logs,omitempty"`
-	// SudoSilent is why it is not known whether there are any.
-	SudoSilent string `json:"sudo_logs_unknown,omitempty"`
+	// SudoError is why sudo's settings could not be read.
+	SudoError string `json:"sudo_logs_unknown,omitempty"`
 
 	Hostname    string `json:"hostname"`
 	MachineID   string `json:"machine_id,omitempty"`
 	ProductUUID string `json:"product_uuid,omitempty"`
-	BootID      string `json:"boot_id,omitempty"` // of the kernel: containers of one machine may share it
+	BootID      string `json:"boot_id,omitempty"` // containers on one machine may share it
 
-	// SELinux says that it forbids, and does not only tell.
+	// SELinux reports whether SELinux is enforcing.
 	SELinux bool `json:"selinux_enforcing,omitempty"`
 
-	// Puppet is the program of that name, where there is one.
+	// Puppet is the path of the puppet program, if it is installed.
 	Puppet string `json:"puppet,omitempty"`
 
-	// NetworkSeen says whether interfaces and routes could be looked at.
+	// NetworkSeen reports whether interfaces and routes could be read.
 	NetworkSeen bool        `json:"network_seen"`
 	Interfaces  []Interface `json:"interfaces"`
 	Routes      []Route     `json:"routes"`
 	Listeners   []Listener  `json:"listeners"`
 	Nameservers []string    `json:"nameservers"`
-	// Resolves says of each name that drover was asked to have looked up whether
-	// the host finds it.
+	// Resolves reports for each of Scope.Names whether the host can resolve it.
 	Resolves map[string]bool `json:"resolves,omitempty"`
 
-	Disks    []Disk            `json:"disks"`
-	ReadOnly []string          `json:"read_only,omitempty"` // of the directories that drover writes to
-	Commands map[string]bool   `json:"commands"`
-	Lacks    []string          `json:"lacks,omitempty"` // of the files it should have
-	Features map[string]Answer `json:"kernel_features"`
-	Cgroup   int               `json:"cgroup_version"`
+	Disks        []Disk            `json:"disks"`
+	ReadOnly     []string          `json:"read_only,omitempty"` // read-only directories that drover needs to write to
+	Commands     map[string]bool   `json:"commands"`
+	MissingFiles []string          `json:"lacks,omitempty"` // those of Scope.Files that are missing
+	Features     map[string]Answer `json:"kernel_features"`
+	Cgroup       int               `json:"cgroup_version"`
 
-	Units []Unit `json:"units"` // of those that make a node of some cluster, what there is
-	// SystemdSilent is why it is not known which units there are.
-	SystemdSilent string `json:"systemd_error,omitempty"`
+	Units []Unit `json:"units"` // those of Scope.Units that exist
+	// SystemdError is why the units could not be listed.
+	SystemdError string `json:"systemd_error,omitempty"`
 
-	Left  Left  `json:"left"`
-	Drove Drove `json:"drover"`
-	// Authorities are those whose certificates a member holds.
+	Leftovers Leftovers   `json:"left"`
+	Drover    DroverState `json:"drover"`
+	// Authorities describes the cluster's CA certificates on the host.
 	Authorities []pki.Description `json:"authorities,omitempty"`
 }
 
-// OS is the system, as /etc/os-release has it.
+// OS identifies the operating system, from /etc/os-release.
 type OS struct {
 	ID      string `json:"id"`
 	Version string `json:"version"`
 	Name    string `json:"name"`
 }
 
-// Clock is how far the host's clock is ahead of the one here. The truth is within
-// Error of Offset: what the way there and back took leaves that open.
+// Clock is how far the host's clock is ahead of the local one: Offset ± Error. The error comes from the round-trip time.
 type Clock struct {
 	Offset time.Duration `json:"offset_ns"`
 	Error  time.Duration `json:"error_ns"`
@@ -97,7 +94,7 @@ type Route struct {
 	Proto     string       `json:"proto,omitempty"`
 }
 
-// Listener is a TCP socket that waits for connections, and who holds it.
+// Listener is a listening TCP socket and its process.
 type Listener struct {
 	Address netip.AddrPort `json:"address"`
 	PID     int            `json:"pid,omitempty"`
@@ -107,18 +104,18 @@ type Listener struct {
 	Pod     bool           `json:"pod,omitempty"` // it runs in a pod
 }
 
-// Holder is who holds the socket, in words.
+// Holder describes the socket's process for messages.
 func (l Listener) Holder() string {
 	switch {
 	case l.Program == "":
-		return "a program that could not be told"
+		return "an unknown program"
 	case l.Unit == "":
 		return fmt.Sprintf("%s (pid %d)", l.Program, l.PID)
 	}
 	return fmt.Sprintf("%s (pid %d, %s)", l.Program, l.PID, l.Unit)
 }
 
-// Disk is what a path has below it.
+// Disk describes the file system that contains Path.
 type Disk struct {
 	Path       string `json:"path"`
 	Mount      string `json:"mount"`
@@ -130,7 +127,7 @@ type Disk struct {
 	InodesFree int64  `json:"inodes_free"`
 }
 
-// Answer is yes, no, or that it cannot be told.
+// Answer is yes, no or unknown.
 type Answer string
 
 // The answers.
@@ -148,29 +145,29 @@ const (
 	IPForward = "ip_forward" // whether it can be set
 )
 
-// Unit is a systemd unit that is there.
+// Unit is the state of an installed systemd unit.
 type Unit struct {
 	Name     string `json:"name"`
 	Active   string `json:"active"`
 	Enabled  string `json:"enabled,omitempty"`
 	Fragment string `json:"fragment,omitempty"`
-	Ours     bool   `json:"ours"` // drover wrote it, or noted that it started it
+	Ours     bool   `json:"ours"` // drover installed or started it
 }
 
-// Left is what clusters leave behind, drover's own or another.
-type Left struct {
+// Leftovers lists the files of any Kubernetes installation on the host, whether drover's or not.
+type Leftovers struct {
 	Kubernetes []string `json:"kubernetes,omitempty"` // entries of /etc/kubernetes
 	CNI        []string `json:"cni,omitempty"`        // configuration files
 	EtcdData   bool     `json:"etcd_data"`
 }
 
-// Drove is what drover did here before.
-type Drove struct {
-	// Member says that the host is part of a cluster of drover's, Cluster of which.
+// DroverState is the state that earlier drover runs left on the host.
+type DroverState struct {
+	// Member reports whether the host belongs to a drover cluster. Cluster is that cluster's name.
 	Member  bool   `json:"member"`
 	Cluster string `json:"cluster,omitempty"`
-	// Began says that drover has written something here.
+	// Began reports whether drover has written anything to the host.
 	Began bool `json:"began"`
-	// Etcd says that the etcd here is drover's.
+	// Etcd reports whether drover installed the host's etcd.
 	Etcd bool `json:"etcd"`
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// What ip prints.
+// This file parses the output of ip(8).
 
 // link reads a line such as
 //
@@ -62,7 +62,7 @@ func (p *parser) address(line string) error {
 			return nil
 		}
 	}
-	p.Interfaces = append(p.Interfaces, Interface{Name: name, Addresses: []netip.Prefix{prefix}}) // it came meanwhile
+	p.Interfaces = append(p.Interfaces, Interface{Name: name, Addresses: []netip.Prefix{prefix}}) // added since the links were listed
 	return nil
 }
 
@@ -71,7 +71,7 @@ func (p *parser) address(line string) error {
 //	10.100.2.0/26 via 10.90.0.12 dev eth0 proto bird
 //	blackhole 10.100.1.0/26 proto bird
 //
-// Lines that go on from one, the hops of several ways, begin with nexthop.
+// The continuation lines of a multipath route start with nexthop.
 func (p *parser) route(line string) error {
 	words := strings.Fields(line)
 	if words[0] == "nexthop" {
@@ -80,7 +80,7 @@ func (p *parser) route(line string) error {
 	switch words[0] {
 	case "blackhole", "unreachable", "prohibit", "throw", "unicast":
 		words = words[1:]
-	case "local", "broadcast", "multicast": // of no other network than the interfaces'
+	case "local", "broadcast", "multicast": // covered by the interfaces' networks
 		return nil
 	}
 	if len(words) == 0 {

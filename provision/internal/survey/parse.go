@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// sections are those that each survey prints.
+// sections returns the sections that the script always prints.
 func sections() []string {
 	return []string{
 		"begin", "os", "machine", "sudo", "resolv", "resolves", "listeners", "disks", "readonly", "commands", "lacks", "features", "cgroup",
@@ -23,7 +23,7 @@ func sections() []string {
 	}
 }
 
-// parser is a survey's answer on its way to being facts.
+// parser builds Facts from the script's output.
 type parser struct {
 	Facts
 	begin, finish time.Time
@@ -52,21 +52,21 @@ func parse(res host.Result, sent, received time.Time) (Facts, error) {
 func (p *parser) section(name, body string) (err error) {
 	switch name {
 	case "begin":
-		p.begin, err = instant(body)
+		p.begin, err = parseUnixTime(body)
 	case "finish":
-		p.finish, err = instant(body)
+		p.finish, err = parseUnixTime(body)
 	case "os":
 		kv := pairs(body)
 		p.OS = OS{ID: kv["ID"], Version: kv["VERSION_ID"], Name: kv["PRETTY_NAME"]}
 	case "machine":
 		return p.machine(pairs(body))
-	case "sudo": // after the machine, which says whether there is one in between
+	case "sudo": // follows the section "machine", which sets p.Sudo
 		if !p.Sudo {
 			return nil
 		}
 		logs, err := sudoLogs(body)
 		if err != nil {
-			p.SudoSilent = err.Error()
+			p.SudoError = err.Error()
 		}
 		p.SudoLogs = logs
 	case "links":
@@ -97,7 +97,7 @@ func (p *parser) section(name, body string) (err error) {
 			p.Commands[c] = true
 		}
 	case "lacks":
-		p.Lacks = strings.Fields(body)
+		p.MissingFiles = strings.Fields(body)
 	case "features":
 		for k, v := range pairs(body) {
 			p.Features[k] = Answer(v)
@@ -114,12 +114,12 @@ func (p *parser) section(name, body string) (err error) {
 		return eachLine(body, p.left)
 	case "drove":
 		for _, word := range strings.Fields(body) {
-			p.Drove.Member = p.Drove.Member || word == "member"
-			p.Drove.Etcd = p.Drove.Etcd || word == "etcd"
+			p.Drover.Member = p.Drover.Member || word == "member"
+			p.Drover.Etcd = p.Drover.Etcd || word == "etcd"
 			if name, ok := strings.CutPrefix(word, "cluster="); ok {
-				p.Drove.Cluster = name
+				p.Drover.Cluster = name
 			}
-			p.Drove.Began = true
+			p.Drover.Began = true
 		}
 	case "authorities":
 		p.authorities([]byte(body))
@@ -129,8 +129,8 @@ func (p *parser) section(name, body string) (err error) {
 	return err
 }
 
-// instant reads seconds with a fraction.
-func instant(body string) (time.Time, error) {
+// parseUnixTime parses a Unix time with fractional seconds.
+func parseUnixTime(body string) (time.Time, error) {
 	seconds, fraction, _ := strings.Cut(strings.TrimSpace(body), ".")
 	s, err := strconv.ParseInt(seconds, 10, 64)
 	if err != nil {
@@ -172,7 +172,7 @@ func (p *parser) resolv(body string) {
 	}
 }
 
-// disk reads a path and a line of df's.
+// disk parses a path followed by a line of df output.
 func (p *parser) disk(line string) error {
 	words := strings.Fields(line)
 	if len(words) < 8 {
@@ -194,7 +194,7 @@ func (p *parser) disk(line string) error {
 func (p *parser) units(body string) {
 	for _, block := range strings.Split(body, "\n\n") {
 		kv := pairs(block)
-		p.SystemdSilent = cmp.Or(p.SystemdSilent, kv["Silent"])
+		p.SystemdError = cmp.Or(p.SystemdError, kv["Silent"])
 		if kv["Id"] == "" || kv["LoadState"] == "not-found" {
 			continue
 		}
@@ -204,7 +204,7 @@ func (p *parser) units(body string) {
 	}
 }
 
-// authorities reads certificates. One that cannot be read is for apply to replace.
+// authorities parses CA certificates. It skips invalid ones, which apply replaces.
 func (p *parser) authorities(text []byte) {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if d, err := pki.Describe(pem.EncodeToMemory(block)); err == nil {
@@ -217,20 +217,20 @@ func (p *parser) left(line string) error {
 	kind, name, _ := strings.Cut(line, " ")
 	switch kind {
 	case "kubernetes":
-		p.Left.Kubernetes = append(p.Left.Kubernetes, name)
+		p.Leftovers.Kubernetes = append(p.Leftovers.Kubernetes, name)
 	case "cni":
-		p.Left.CNI = append(p.Left.CNI, name)
+		p.Leftovers.CNI = append(p.Leftovers.CNI, name)
 	case "etcd":
-		p.Left.EtcdData = true
+		p.Leftovers.EtcdData = true
 	default:
 		return fmt.Errorf("line %q", line)
 	}
 	return nil
 }
 
-// ParseListeners reads sockets as /proc/net/tcp has them, and who holds which.
+// ParseListeners parses the output of ListenersScript: the sockets from /proc/net/tcp and their processes.
 func ParseListeners(body string) ([]Listener, error) {
-	holders := map[string]Listener{} // by the socket's inode; of several processes the first
+	holders := map[string]Listener{} // socket inode → first process that has it open
 	type socket struct {
 		inode string
 		at    netip.AddrPort
@@ -266,7 +266,7 @@ func ParseListeners(body string) ([]Listener, error) {
 	return all, err
 }
 
-// unitOf is the unit of a cgroup's path: the last of its names that is a service's.
+// unitOf returns the innermost service or scope in a cgroup path.
 func unitOf(group string) string {
 	unit := ""
 	for name := range strings.SplitSeq(group, "/") {
@@ -277,8 +277,8 @@ func unitOf(group string) string {
 	return unit
 }
 
-// socketAddress reads 0B005A0A:192B: an address in words of the processor's byte order,
-// which is the little end first wherever drover runs, and a port.
+// socketAddress parses an address of /proc/net/tcp, such as 0B005A0A:192B. Its 32-bit words are in host byte order, which is
+// little-endian on all supported hosts.
 func socketAddress(s string) (netip.AddrPort, error) {
 	host, port, _ := strings.Cut(s, ":")
 	b, err := hex.DecodeString(host)

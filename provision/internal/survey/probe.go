@@ -21,21 +21,21 @@ var listenersScript string
 // reads.
 func ListenersScript() string { return listenersScript }
 
-// marker begins a section's line. It is long enough not to be met by chance.
+// marker starts each section header in the script's output.
 const marker = "@@drover-survey@@ "
 
-// Scope is what to look for besides what every host has.
+// Scope lists what to check in addition to the standard facts.
 type Scope struct {
-	Commands []string // programs it may have
-	Units    []string // units it may have
-	Names    []string // that it should find addresses for
-	Files    []string // that it should have
+	Commands []string // programs to find
+	Units    []string // systemd units to query
+	Names    []string // DNS names to resolve
+	Files    []string // files that must exist
 }
 
-// Script is the shell script that looks.
+// Script returns the survey script for the scope.
 func (s Scope) Script() string {
 	var b strings.Builder
-	b.WriteString("# drover survey\necho\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n") // an sh may have begun a line
+	b.WriteString("# drover survey\necho\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n") // echo ends any partial line from the shell
 	for _, v := range []struct {
 		name  string
 		words []string
@@ -46,7 +46,7 @@ func (s Scope) Script() string {
 	return b.String()
 }
 
-// authorities are where masters have the certificates of the cluster's.
+// authorities returns the paths of the cluster's CA certificates.
 func authorities() []string {
 	var paths []string
 	for _, ca := range pki.CAs() {
@@ -55,7 +55,7 @@ func authorities() []string {
 	return paths
 }
 
-// Probe looks at a host. now is the clock that the host's is compared with.
+// Probe gathers a host's facts. The host's clock is compared with now.
 func Probe(ctx context.Context, h host.Reader, s Scope, now func() time.Time) (Facts, error) {
 	sent := now()
 	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(s.Script())})
@@ -68,15 +68,14 @@ func Probe(ctx context.Context, h host.Reader, s Scope, now func() time.Time) (F
 		return Facts{}, fmt.Errorf("%s: surveying the host: %w", h.Name(), err)
 	}
 	f.Host = h.Name()
-	for _, c := range s.Commands { // one that is not there is known not to be
+	for _, c := range s.Commands { // record missing commands explicitly
 		f.Commands[c] = f.Commands[c] || false
 	}
 	return f, nil
 }
 
-// clock compares clocks. The script began after sent and told its last time before
-// received, so the offset is between what those two leave; what the script itself
-// took is no part of the error.
+// clock estimates the clock offset as NTP does. begin and finish are the host's times, sent and received the local ones. The
+// script's run time does not add to the error.
 func clock(sent, begin, finish, received time.Time) Clock {
 	most, least := begin.Sub(sent), finish.Sub(received)
 	return Clock{Offset: (most + least) / 2, Error: (most - least).Abs() / 2}

@@ -16,8 +16,8 @@ import (
 //go:embed sudo.sh
 var sudoScript string
 
-// Unlogged refuses to send a host secrets, or to have it tell some, where sudo writes down what
-// passes, or does not say whether it does.
+// Unlogged returns an error if sudo on the host logs input or output, or if that cannot be determined. Call it before
+// transferring secrets. secrets describes the transfer for the error message.
 func Unlogged(ctx context.Context, h host.Reader, secrets string) error {
 	const name, script = "# drover sudo\nexport LC_ALL=C\n", `echo
 echo "` + marker + `sudo ${SUDO_USER:-}"
@@ -35,25 +35,24 @@ exit 0
 		return fmt.Errorf("%s: asking sudo what it logs: %w", h.Name(), err)
 	}
 	login := listed.Args
-	if login == "" { // root itself has logged in: nothing passes through sudo
+	if login == "" { // logged in as root, without sudo
 		return nil
 	}
 	logs, err := sudoLogs(listed.Body)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s %s, and whether sudo logs there what passes is not known: %w\n  fix: %s",
+		return fmt.Errorf("%s %s, and it is not known whether sudo logs input and output there: %w\n  fix: %s",
 			h.Name(), secrets, err, SudoListFix(login))
 	case len(logs) > 0:
-		return fmt.Errorf("%s %s, and sudo logs there what passes (%s)\n  fix: %s",
+		return fmt.Errorf("%s %s, and sudo logs input and output there (%s)\n  fix: %s",
 			h.Name(), secrets, strings.Join(logs, ", "), SudoFix(login, logs))
 	}
 	return nil
 }
 
-// sudoLogs reads what `sudo -l` lists: settings, of which the last counts; those for some
-// commands or some users that are become; and the rules with their tags, which count more.
-// What holds only for something can log, and keeps nothing else from being logged. A list
-// without a rule is an error: it was refused, or is not that of who has logged in by sudo.
+// sudoLogs returns the active I/O logging settings in the output of `sudo -l`. Later settings override earlier ones, and tags on
+// rules override Defaults. A setting limited to some commands or users can enable logging but not disable it. Output without
+// rules is an error: sudo refused to list them, or listed another user.
 func sudoLogs(listed string) ([]string, error) {
 	if !strings.Contains(listed, mayRun) {
 		return nil, errors.New(cmp.Or(strings.TrimSpace(listed), "`sudo -l` says nothing"))
@@ -77,8 +76,8 @@ const mayRun = "may run the following commands on "
 
 func lastWord(s string) string { return s[strings.LastIndex(s, " ")+1:] }
 
-// settings adds what settings and tags have sudo log, and takes away what they have it not
-// log, if they hold for all.
+// settings adds the logging options that text enables to logs. If text applies to all commands, it also removes those that text
+// disables.
 func settings(logs map[string]bool, text string, forAll bool) {
 	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' || r == '\t' }) {
 		switch word {
@@ -99,7 +98,7 @@ func settings(logs map[string]bool, text string, forAll bool) {
 	}
 }
 
-// SudoFix is what has sudo log nothing of that for a user.
+// SudoFix returns instructions for disabling the given logging settings for a user.
 func SudoFix(login string, logs []string) string {
 	if slices.ContainsFunc(logs, func(name string) bool { return strings.ToUpper(name) == name }) {
 		return fmt.Sprintf("in its sudoers, put NOLOG_INPUT: and NOLOG_OUTPUT: before the command that %s may run", login)
@@ -111,7 +110,7 @@ func SudoFix(login string, logs []string) string {
 	return fmt.Sprintf("add this line to its sudoers, at the end: Defaults:%s %s", login, strings.Join(off, ", "))
 }
 
-// SudoListFix is what has sudo tell what it logs for a user.
+// SudoListFix returns instructions for when a user's sudo settings cannot be listed.
 func SudoListFix(login string) string {
 	return fmt.Sprintf("see that `sudo -n -l -U %s` lists its rules when root runs it there, without a terminal; "+
 		"or waive sudo-logs with what sudoers says as the reason", login)

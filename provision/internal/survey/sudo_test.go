@@ -61,11 +61,11 @@ func TestASudoThatDoesNotTell(t *testing.T) {
 		silent      bool
 	}{
 		"nothing is logged":            {login: "deploy", sudo: says(rule)},
-		"it logs":                      {login: "deploy", sudo: says(logging), want: "sudo logs there what passes (log_input)\n", logs: "log_input"},
-		"it logs, and wants a tty":     {login: "deploy", sudo: tty + says(logging), want: "sudo logs there what passes (log_input)\n", logs: "log_input"},
-		"it fails":                     {login: "deploy", sudo: "echo 'sudo: no valid sudoers sources found, quitting' >&2; exit 1\n", want: "is not known: sudo: no valid sudoers sources found, quitting\n", silent: true},
-		"it lists nothing of the user": {login: "deploy", sudo: says("User deploy is not allowed to run sudo on f5-a.\n"), want: "is not known: User deploy is not allowed to run sudo", silent: true},
-		"it says nothing":              {login: "deploy", sudo: "exit 1\n", want: "is not known: `sudo -l` says nothing\n", silent: true},
+		"it logs":                      {login: "deploy", sudo: says(logging), want: "sudo logs input and output there (log_input)\n", logs: "log_input"},
+		"it logs, and wants a tty":     {login: "deploy", sudo: tty + says(logging), want: "sudo logs input and output there (log_input)\n", logs: "log_input"},
+		"it fails":                     {login: "deploy", sudo: "echo 'sudo: no valid sudoers sources found, quitting' >&2; exit 1\n", want: "whether sudo logs input and output there: sudo: no valid sudoers sources found, quitting\n", silent: true},
+		"it lists nothing of the user": {login: "deploy", sudo: says("User deploy is not allowed to run sudo on f5-a.\n"), want: "whether sudo logs input and output there: User deploy is not allowed to run sudo", silent: true},
+		"it says nothing":              {login: "deploy", sudo: "exit 1\n", want: "whether sudo logs input and output there: `sudo -l` says nothing\n", silent: true},
 		"root's account has expired":   {login: "deploy", sudo: "case $* in *-U*) echo 'sudo: Account or password is expired' >&2; exit 1 ;; esac\n" + says(logging), want: "(log_input)\n", logs: "log_input"},
 		"root has logged in":           {sudo: "exit 1\n"},
 	} {
@@ -85,8 +85,8 @@ func TestASudoThatDoesNotTell(t *testing.T) {
 				t.Errorf("it says %q, want %q", got, test.want)
 			}
 			f, err := Probe(t.Context(), local{}, Scope{}, time.Now)
-			if err != nil || strings.Join(f.SudoLogs, " ") != test.logs || (f.SudoSilent != "") != test.silent {
-				t.Errorf("the survey: %v, %q, %q", err, f.SudoLogs, f.SudoSilent)
+			if err != nil || strings.Join(f.SudoLogs, " ") != test.logs || (f.SudoError != "") != test.silent {
+				t.Errorf("the survey: %v, %q, %q", err, f.SudoLogs, f.SudoError)
 			}
 		})
 	}
@@ -107,8 +107,8 @@ func TestASystemdThatDoesNotAnswer(t *testing.T) {
 		}
 		t.Setenv("PATH", bin+":"+path)
 		f, err := Probe(t.Context(), local{}, Scope{Units: []string{"kubelet.service"}}, time.Now)
-		if err != nil || strings.TrimSpace(f.SystemdSilent) != want || len(f.Units) != 0 {
-			t.Errorf("%v, %q, %v", err, f.SystemdSilent, f.Units)
+		if err != nil || strings.TrimSpace(f.SystemdError) != want || len(f.Units) != 0 {
+			t.Errorf("%v, %q, %v", err, f.SystemdError, f.Units)
 		}
 	}
 }

@@ -187,13 +187,13 @@ func TestParse(t *testing.T) {
 			{Path: "/", Mount: "/", Source: "overlay", Type: "overlay", Size: 264212084 << 10, Free: 54608904 << 10, Inodes: 16777216, InodesFree: 15899034},
 			{Path: "/opt", Mount: "/a b", Source: "/dev/vdb", Type: "btrfs", Size: 1024, Free: 0},
 		},
-		ReadOnly: []string{"/etc"}, Commands: map[string]bool{"nft": true}, Lacks: []string{"/usr/sbin/haproxy"}, Features: map[string]Answer{Overlay: Yes, NFTables: Unknown}, Cgroup: 2,
+		ReadOnly: []string{"/etc"}, Commands: map[string]bool{"nft": true}, MissingFiles: []string{"/usr/sbin/haproxy"}, Features: map[string]Answer{Overlay: Yes, NFTables: Unknown}, Cgroup: 2,
 		Units: []Unit{
 			{Name: "kubelet.service", Active: "active", Enabled: "enabled", Fragment: "/etc/systemd/system/kubelet.service", Ours: true},
 			{Name: "docker.service", Active: "inactive", Enabled: "disabled", Fragment: "/lib/systemd/system/docker.service"},
 		},
-		Left:  Left{Kubernetes: []string{"pki"}, CNI: []string{"10-calico.conflist"}, EtcdData: true},
-		Drove: Drove{Member: true, Cluster: "one", Began: true, Etcd: true},
+		Leftovers: Leftovers{Kubernetes: []string{"pki"}, CNI: []string{"10-calico.conflist"}, EtcdData: true},
+		Drover:    DroverState{Member: true, Cluster: "one", Began: true, Etcd: true},
 	}
 	if d := cmp.Diff(want, got, cmp.Comparer(func(a, b netip.Prefix) bool { return a == b }), cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })); d != "" {
 		t.Errorf("-want +got:\n%s", d)
