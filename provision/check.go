@@ -38,6 +38,7 @@ func (r CheckReport) InSync() bool {
 // only where something differs, and where the look came upon somebody.
 func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, error) {
 	r := CheckReport{Cluster: c.Name}
+	o.noDetails = true
 	client := NewClient(c, o)
 	defer client.Close()
 	s, err := client.Plan(ctx, apply.Operation{})

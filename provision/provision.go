@@ -12,6 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/details"
 	"github.com/droverctl/drover/provision/internal/engine"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/fleet"
@@ -40,6 +41,8 @@ type Options struct {
 	Grace time.Duration
 	// Cache is a directory for what is fetched again and again; "" is none.
 	Cache string
+
+	noDetails bool // plans get no details, which may take a second command on a host
 }
 
 // Client works on one cluster. It owns the connections.
@@ -104,6 +107,9 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Session, err
 		return nil, err
 	}
 	s.Plan, err = s.compare(ctx)
+	if err == nil && !c.options.noDetails {
+		details.Add(ctx, &s.Plan, s.Cluster, s.wanted.Resources, s.reader)
+	}
 	return s, err
 }
 

@@ -135,7 +135,8 @@ func TestNodeAddedAndRemovedLeavesNothing(t *testing.T) {
 	f.Run(fleettest.Pod{Namespace: "web", Name: "web-a", Node: "kube-node-3", Set: "web"})
 	f.Forget()
 	shown := said(t, f, 2, "plan", "--prune", "kube-node-3")
-	says(t, shown, "cordon:kube-node-3", "exclude:kube-node-3", "drain:kube-node-3: pods: web/web-a → none", "- node:kube-node-3", "- blocks:kube-node-3", "- reset:drover")
+	says(t, shown, "cordon:kube-node-3", "exclude:kube-node-3", "drain:kube-node-3: pods: web/web-a → none\n      interrupts: these pods",
+		"To be removed:", "- node:kube-node-3", "- blocks:kube-node-3", "- reset:drover")
 	f.Forget()
 	out := said(t, f, 0, "node", "remove", "kube-node-3", "--auto-approve")
 	says(t, out, "kube-node-3/reset:drover  deleted", "the inventory still names kube-node-3")

@@ -112,5 +112,5 @@ func TestBadNodeHoldsNoOtherAside(t *testing.T) {
 	_ = c.Wait()
 	f.Clear()
 	still(t, f, map[string]string{"kube-node-1": "", "kube-node-2": "", "kube-node-3": "excluded"})
-	says(t, said(t, f, 2, "plan"), "~ block:kube-node-3: block is not verified", "until then it has no service addresses")
+	says(t, said(t, f, 2, "plan"), "~ block:kube-node-3: block: not verified", "until then it has no service addresses")
 }

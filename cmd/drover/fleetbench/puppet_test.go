@@ -115,7 +115,7 @@ func TestWhatAKilledRunDisabledIsEnabled(t *testing.T) {
 	if why := h.AgentDisabled(); !strings.HasPrefix(why, "drover run ") || len(h.PuppetTimers()) != 1 {
 		t.Fatalf("it is disabled for %q, with the timers %v", why, h.PuppetTimers())
 	}
-	says(t, said(t, f, 2, "plan"), "~ puppet:agent: agent is disabled by drover's run ", "not left to Puppet")
+	says(t, said(t, f, 2, "plan"), "~ puppet:agent: agent: disabled by drover's run ", "→ left to Puppet")
 	said(t, f, 0, "apply", "--auto-approve")
 	free(t, f)
 	says(t, said(t, f, 0, "plan"), "nothing to do")

@@ -24,24 +24,24 @@ func (v View) Overview(p plan.Plan, full string) error {
 	if len(pending) <= fewChanges || len(hosts) > mostHosts {
 		return v.Plan(p, Text)
 	}
-	for _, part := range shared(pending) {
-		if err := v.Line(strings.Join(part.hosts, ", ") + "\n" + strings.Join(part.lines(), "\n")); err != nil {
-			return err
+	text := removalsLast(pending, func(b *strings.Builder, changes []plan.Change) {
+		for _, part := range shared(changes) {
+			b.WriteString(strings.Join(part.hosts, ", ") + "\n" + strings.Join(part.lines(), "\n") + "\n")
 		}
-	}
+	})
 	unseen := ""
 	for _, c := range pending {
 		if c.Action == plan.Look {
 			unseen = "What cannot be seen now may be as wanted. "
 		}
 	}
-	return v.Line("\n" + summary(pending, len(p.Changes)) + "\n" + unseen + "`" + full + "` shows each change." + byHand(p.ByHand))
+	return v.Line(text + "\n" + summary(pending, len(p.Changes)) + "\n" + unseen + "`" + full + "` shows each change." + byHand(p.ByHand))
 }
 
 // thing is a change without the host it is made on.
 type thing struct {
-	action             plan.Action
-	kind, name, reason string
+	action                      plan.Action
+	kind, name, reason, details string
 }
 
 // part is what is done on the same hosts.
@@ -59,7 +59,7 @@ func shared(changes []plan.Change) []*part {
 		if c.Action == plan.Look {
 			continue
 		}
-		t := thing{action: c.Action}
+		t := thing{action: c.Action, details: detailsText(c.Details)}
 		t.kind, t.name, _ = strings.Cut(c.ID.What(), ":")
 		if c.Action != plan.Create {
 			t.reason = anyDigest(c.Reason)
@@ -105,7 +105,7 @@ func (p *part) lines() []string {
 		if t.reason != "" {
 			line += ": " + shortened(t.reason)
 		}
-		out = append(out, line)
+		out = append(out, line+t.details)
 	}
 	return out
 }

@@ -26,12 +26,48 @@ func (v View) Plan(p plan.Plan, format Format) error {
 	if len(pending) == 0 {
 		return v.Line(fmt.Sprintf("%s: %d things are as the inventory says; nothing to do.", p.Cluster, len(p.Changes)) + byHand(p.ByHand))
 	}
-	for _, group := range alike(byHost(pending), hostsOf(p.Changes)) {
-		if err := v.Line(listing.Short(group.hosts, mostAlike) + "\n" + group.text); err != nil {
-			return err
+	hosts := hostsOf(p.Changes)
+	text := removalsLast(pending, func(b *strings.Builder, changes []plan.Change) {
+		for _, group := range alike(byHost(changes), hosts) {
+			b.WriteString(listing.Short(group.hosts, mostAlike) + "\n" + group.text + "\n")
+		}
+	})
+	return v.Line(text + "\n" + summary(pending, len(p.Changes)) + byHand(p.ByHand))
+}
+
+// removalsLast renders changes with the deletions in a section of their own, where they are not overlooked.
+func removalsLast(pending []plan.Change, render func(*strings.Builder, []plan.Change)) string {
+	var removals, others []plan.Change
+	for _, c := range pending {
+		if c.Action == plan.Delete {
+			removals = append(removals, c)
+		} else {
+			others = append(others, c)
 		}
 	}
-	return v.Line("\n" + summary(pending, len(p.Changes)) + byHand(p.ByHand))
+	var b strings.Builder
+	render(&b, others)
+	if len(removals) > 0 {
+		b.WriteString("\nTo be removed:\n")
+		render(&b, removals)
+	}
+	return strings.TrimPrefix(b.String(), "\n")
+}
+
+// detailsText returns the lines to append to the line of a change.
+func detailsText(d *plan.Details) string {
+	const indent = "\n      "
+	if d == nil {
+		return ""
+	}
+	text := ""
+	if len(d.Diff) > 0 {
+		text = indent + strings.Join(d.Diff, indent)
+	}
+	if d.Interrupts != "" {
+		text += indent + "interrupts: " + plan.Printable(d.Interrupts)
+	}
+	return text
 }
 
 // mostAlike is how many hosts are named that a line or a part of a plan is the same on.
@@ -53,13 +89,12 @@ func alike(groups [][]plan.Change, hosts map[string]bool) []sameOn {
 	var out []sameOn
 	index := map[string]int{}
 	for _, group := range groups {
-		text := strings.Join(lines(group, hosts), "\n")
+		text := strings.Join(lines(group, hosts, len(groups) > mostHosts), "\n")
 		host := group[0].ID.Host()
 		if len(groups) <= mostHosts {
 			out = append(out, sameOn{[]string{host}, text})
 			continue
 		}
-		text = anyDigest(text)
 		i, ok := index[text]
 		if !ok {
 			i = len(out)
@@ -73,7 +108,7 @@ func alike(groups [][]plan.Change, hosts map[string]bool) []sameOn {
 
 // lines shows a host's changes, a line each. What the cluster holds of every host, as
 // its nodes, shares one where hosts are many.
-func lines(changes []plan.Change, hosts map[string]bool) []string {
+func lines(changes []plan.Change, hosts map[string]bool, hideDigests bool) []string {
 	type like struct{ mark, kind, reason string }
 	var out []string
 	at, same := map[like]int{}, map[like][]string{}
@@ -88,6 +123,10 @@ func lines(changes []plan.Change, hosts map[string]bool) []string {
 		if c.Action != plan.Create { // that a thing to be created is absent goes without saying
 			l.reason = ": " + c.Reason
 		}
+		if hideDigests {
+			l.reason = anyDigest(l.reason)
+		}
+		l.reason += detailsText(c.Details)
 		n := len(out)
 		if hosts[name] && len(hosts) > mostHosts {
 			if len(same[l]) > 0 {

@@ -107,13 +107,10 @@ func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 				return plan.State{"configuration": "as wanted"}, nil
 			}
 			running := strings.Split(seen.Hosts[f5.Name].Texts[facts.RunningConfig], "\n")
-			var trimmed []string
-			for _, l := range lines {
-				if !strings.HasPrefix(l, "router bgp ") || !slices.Contains(running, l) { // the line exists and only gives the context of the next lines
-					trimmed = append(trimmed, strings.TrimSpace(l))
-				}
-			}
-			return plan.State{"configuration": "missing: " + strings.Join(trimmed, ", ")}, nil
+			lines = slices.DeleteFunc(lines, func(l string) bool {
+				return strings.HasPrefix(l, "router bgp ") && slices.Contains(running, l) // it only gives the context of the next lines
+			})
+			return plan.State{"configuration": bgp.Describe(lines)}, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			shell, err := w.Host(f5.Name)

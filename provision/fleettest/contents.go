@@ -1,0 +1,24 @@
+package fleettest
+
+import (
+	"encoding/base64"
+	"fmt"
+	"strconv"
+
+	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/host/hosttest"
+)
+
+// fileContents simulates the script that reads the files whose changed lines a plan shows.
+func fileContents(s *hosttest.State, c hosttest.Call) host.Result {
+	limit, err := strconv.Atoi(c.Argv[1])
+	if err != nil {
+		return host.Result{Exit: 1, Stderr: []byte(err.Error())}
+	}
+	var out []byte
+	for _, path := range c.Argv[2:] {
+		content := []byte(s.Files[s.Entry(path)].Content)
+		out = fmt.Appendf(out, "@@drover-contents@@ file\n%s\n", base64.StdEncoding.EncodeToString(content[:min(len(content), limit)]))
+	}
+	return host.Result{Stdout: append(out, "@@drover-contents@@ end\n"...)}
+}

@@ -1,0 +1,104 @@
+package details
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/bgp"
+	"github.com/droverctl/drover/provision/internal/calico"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/listing"
+	"github.com/droverctl/drover/provision/plan"
+)
+
+const (
+	allSessionsOf  = "all BGP sessions of "
+	apiConnections = "watches and other open connections to this API server"
+)
+
+// newEvictingTaint matches a NoExecute taint that a Node does not have yet.
+var newEvictingTaint = regexp.MustCompile(`:NoExecute\]?: \(none\)`)
+
+// interrupts returns what clients, sessions or pods will notice of a change, or "". The texts say "this
+// host" instead of its name, so that equal changes on many hosts can be grouped.
+func interrupts(c *plan.Change, cluster *inventory.Cluster) string {
+	if c.Before == nil || c.Before.IsUnknown() {
+		return ""
+	}
+	switch kind, name, _ := strings.Cut(c.ID.What(), ":"); {
+	case kind == "unit" && !(resource.Unit{}).Down(c.Before):
+		return byRestart(name, len(cluster.KubeMasters))
+	case kind == "object":
+		return byObject(name, c.Before["fields"], cluster.BigIPs)
+	case kind == "bgp" && name == "neighbors":
+		return byBigIP(c)
+	case kind == "node" && newEvictingTaint.MatchString(c.Before["fields"]):
+		return "the pods on this node that do not tolerate the new taint"
+	case kind == "drain" && strings.Contains(c.Before["pods"], "/"): // namespace/name
+		return "these pods, which are evicted"
+	case kind == "reset" && c.Before["container"] != "":
+		return "all pods that still run on this host"
+	case kind == "control-plane" && strings.Contains(c.Before["runs"], manifests.APIServerUnit):
+		return apiConnections
+	}
+	return ""
+}
+
+// byRestart returns what the restart of a running unit interrupts. HAProxy is only reloaded, kube-proxy's
+// rules stay in the kernel, and the scheduler and controller manager have no clients.
+func byRestart(unit string, masters int) string {
+	switch {
+	case unit == manifests.APIServerUnit && masters == 1:
+		return "the Kubernetes API, until its only server has restarted"
+	case unit == manifests.APIServerUnit:
+		return apiConnections
+	case unit == manifests.EtcdUnit && masters < 3:
+		return "the Kubernetes API: etcd has no quorum until this member has restarted"
+	case unit == manifests.EtcdUnit: // each API server uses only its local member
+		return "requests to the API server on this host, until etcd has restarted"
+	case unit == manifests.KubeletUnit, unit == manifests.ContainerdUnit:
+		return "kubectl exec, attach and port-forward to pods on this host"
+	}
+	return ""
+}
+
+// byObject returns what the update of an API object interrupts. fields are its differences, such as
+// "spec.asNumber: 64512 → 64513; spec.peerIP: …".
+func byObject(object, fields string, bigIPs []inventory.BigIP) string {
+	changes := func(prefixes ...string) bool {
+		return slices.ContainsFunc(prefixes, func(p string) bool { return strings.Contains("; "+fields, "; "+p) })
+	}
+	switch {
+	case object == "BGPConfiguration default" && changes("spec.asNumber"):
+		return allSessionsOf + "all hosts"
+	case object == "BGPConfiguration default" && changes("spec.nodeToNodeMeshEnabled: true"):
+		return "the BGP sessions of the mesh between the hosts"
+	case object == "DaemonSet kube-system/calico-node" && changes("spec.template"):
+		return "the BGP sessions of each host, while its calico-node restarts"
+	}
+	var names []string
+	for _, f5 := range bigIPs {
+		if object == "BGPPeer "+calico.PeerName(f5.Name) && changes("spec.peerIP", "spec.asNumber", "spec.password") ||
+			object == "Secret kube-system/"+calico.SecretName && changes("data."+f5.Name+": differs", "data["+f5.Name+"]: differs") {
+			names = append(names, f5.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return allSessionsOf + strings.Join(names, ", ")
+}
+
+// byBigIP returns what a change of a BIG-IP's BGP configuration interrupts.
+func byBigIP(c *plan.Change) string {
+	switch all, neighbors := bgp.EndedSessions(c.Before["configuration"]); {
+	case all || c.Action == plan.Delete:
+		return allSessionsOf + c.ID.Host()
+	case len(neighbors) > 0:
+		return "BGP between " + c.ID.Host() + " and " + listing.Short(neighbors, 3)
+	}
+	return ""
+}

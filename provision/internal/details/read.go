@@ -1,0 +1,92 @@
+package details
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/plan"
+)
+
+const (
+	maxFileSize = 32 << 10         // bytes; several times the size of the files that drover renders
+	readTimeout = 10 * time.Second // for all hosts together
+	maxReaders  = 128              // hosts that are read at once
+)
+
+// readScript prints the first $1 bytes of each further argument. Base64 keeps a file from imitating a marker.
+const (
+	marker     = "@@drover-contents@@ "
+	readScript = `: drover-contents
+limit=$1; shift
+for f; do echo '` + marker + `file'; [ ! -f "$f" ] || head -c "$limit" -- "$f" | base64; done
+echo '` + marker + `end'`
+)
+
+// changesPublicFile reports whether a change replaces the content of a regular file that is world-readable
+// both before and after. Other files, such as kubeconfigs, may hold secrets and are never read.
+func changesPublicFile(c *plan.Change) bool {
+	return c.Before["content"] != c.Want["content"] && worldReadable(c.Before) && worldReadable(c.Want)
+}
+
+func worldReadable(s plan.State) bool {
+	mode, err := strconv.ParseUint(s["mode"], 8, 32)
+	return err == nil && mode&0o004 != 0
+}
+
+// readCurrent reads each distinct content from one host that has it, and returns the contents by their
+// digests. The digests are computed here, so a file that was truncated or has changed since the probe
+// matches no edit, and no host can forge the content of another.
+func readCurrent(ctx context.Context, edits []edit, reader func(string) host.Reader) map[string]string {
+	paths, requested := map[string][]string{}, map[string]bool{}
+	for _, e := range edits {
+		if !requested[e.currentDigest()] && reader(e.file.Host) != nil {
+			requested[e.currentDigest()] = true
+			paths[e.file.Host] = append(paths[e.file.Host], e.file.Path)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	contents := map[string]string{}
+	var mu sync.Mutex
+	var g errgroup.Group
+	g.SetLimit(maxReaders)
+	for name := range paths {
+		g.Go(func() error {
+			files, err := readFiles(ctx, reader(name), paths[name])
+			mu.Lock()
+			defer mu.Unlock()
+			for _, content := range files {
+				contents[fmt.Sprintf("sha256:%x", sha256.Sum256(content))] = string(content)
+			}
+			return err
+		})
+	}
+	_ = g.Wait() // the plan is valid without the lines, and the run's log has the failed command
+	return contents
+}
+
+func readFiles(ctx context.Context, h host.Reader, paths []string) ([][]byte, error) {
+	res, err := h.Probe(ctx, host.Cmd{Argv: append([]string{"sh", "-c", readScript, "drover-contents", strconv.Itoa(maxFileSize)}, paths...)})
+	if err != nil {
+		return nil, err
+	}
+	out, err := res.Output(marker)
+	if err != nil {
+		return nil, err
+	}
+	var files [][]byte
+	for _, s := range out.Sections {
+		if content, err := base64.StdEncoding.DecodeString(s.Body); err == nil && len(content) <= maxFileSize {
+			files = append(files, content)
+		}
+	}
+	return files, nil
+}
