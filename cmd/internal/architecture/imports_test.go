@@ -1,0 +1,123 @@
+package architecture
+
+import (
+	"go/token"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// within reports whether a package is one of trees, or below one.
+func within(name string, trees ...string) bool {
+	return slices.ContainsFunc(trees, func(tree string) bool { return name == tree || strings.HasPrefix(name, tree+"/") })
+}
+
+// layers, from the top: what a tree of packages may import of ours besides itself.
+var layers = []struct {
+	tree string
+	may  []string
+}{
+	{"cmd/drover-lab", []string{"inventory", "examples"}},
+	{"cmd/drover", []string{"cmd/internal"}},
+	{"cmd/internal", []string{"provision", "inventory"}},
+	{"provision", []string{"manifests", "inventory"}},
+	{"manifests", []string{"inventory/diag"}},
+	{"inventory/diag", nil},
+	{"inventory", []string{"inventory/diag"}},
+	{"examples", nil},
+}
+
+// pure packages turn data into data.
+var pure = []string{
+	"inventory", "manifests", "provision/plan", "provision/report",
+	"provision/internal/allocatable", "provision/internal/bgp", "provision/internal/calico", "provision/internal/capacity", "provision/internal/catalog",
+	"provision/internal/desired", "provision/internal/draft", "provision/internal/intake", "provision/internal/membership", "provision/internal/ospackage", "provision/internal/placement",
+	"provision/internal/preflight",
+}
+
+// reserved lists imports that only certain packages may use.
+var reserved = []struct {
+	what string
+	by   []string
+}{
+	{"golang.org/x/crypto/ssh", []string{"provision/internal/ssh", "provision/host/hosttest", "provision/fleettest", "cmd/drover-lab"}},
+	{"github.com/pkg/sftp", []string{"provision/internal/ssh", "provision/host/hosttest", "cmd/drover-lab"}},
+	{module + "provision/internal/ssh", []string{"provision/internal/ssh", "provision/internal/fleet"}},
+	{"github.com/spf13/cobra", []string{"cmd/internal/cli", "cmd/drover-lab/internal/cli"}},
+	{"github.com/hashicorp/hcl/v2", []string{"inventory", "cmd/internal/view"}},
+}
+
+// checkImports keeps dependencies pointing one way, so that each layer can be read without those above it.
+func checkImports(p pkg, report reporter) {
+	for _, path := range wrongImports(p) {
+		report(p.name()+" "+path, token.NoPos, "this import is not allowed")
+	}
+}
+
+// operationOf returns the operation that a package belongs to, or "".
+func operationOf(name string) string {
+	below, ok := strings.CutPrefix(name, "provision/operation/")
+	if !ok {
+		return ""
+	}
+	operation, _, _ := strings.Cut(below, "/")
+	return operation
+}
+
+func wrongImports(p pkg) []string {
+	var wrong []string
+	for _, path := range p.Imports {
+		ours, isOurs := strings.CutPrefix(path, module)
+		bad := isOurs && !allowed(p.name(), ours)
+		if within(p.name(), pure...) && (path == "net" || path == "net/http" || path == "os/exec") {
+			bad = true
+		}
+		for _, r := range reserved {
+			bad = bad || within(path, r.what) && !within(p.name(), r.by...)
+		}
+		if bad {
+			wrong = append(wrong, path)
+		}
+	}
+	return wrong
+}
+
+func allowed(from, to string) bool {
+	if a, b := operationOf(from), operationOf(to); a != "" && b != "" && a != b {
+		return false // steps that operations share belong in provision/internal
+	}
+	for _, l := range layers {
+		if within(from, l.tree) {
+			return within(to, l.tree) || within(to, l.may...)
+		}
+	}
+	return false // a new tree: it needs a place among the layers
+}
+
+func TestImportRules(t *testing.T) {
+	for from, to := range map[string]string{
+		"inventory":                   "net",
+		"inventory/diag":              module + "inventory",
+		"manifests":                   module + "provision/plan",
+		"provision/plan":              "os/exec",
+		"provision/internal/capacity": "net/http",
+		"provision/internal/kube":     "golang.org/x/crypto/ssh",
+		"provision":                   module + "cmd/internal/view",
+		"provision/internal/engine":   "github.com/spf13/cobra",
+		"cmd/internal/cli":            module + "cmd/drover-lab/internal/lab",
+		"cmd/drover-lab/internal/lab": module + "provision",
+		"cmd/drover":                  "github.com/spf13/cobra",
+		"provision/internal/reset":    module + "provision/internal/ssh",
+		"provision/internal/resource": "golang.org/x/crypto/ssh/agent",
+		"provision/operation/upgrade": module + "provision/operation/apply",
+		"provision/operation/drain/x": module + "provision/operation/remove/y",
+		"somewhere":                   module + "inventory",
+	} {
+		if len(wrongImports(pkg{ImportPath: module + from, Imports: []string{to}})) == 0 {
+			t.Errorf("%s may import %s", from, to)
+		}
+	}
+	if wrong := wrongImports(pkg{ImportPath: module + "provision/internal/bgp", Imports: []string{"net/netip", module + "inventory/diag"}}); len(wrong) > 0 {
+		t.Errorf("not allowed: %v", wrong)
+	}
+}
