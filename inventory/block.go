@@ -48,15 +48,25 @@ func (d *decoder) report(p diag.Problem) {
 
 // newBlock returns a block without a header: a whole file, or a file of variables.
 func (d *decoder) newBlock(spec blockSpec, s scope) *block {
-	return &block{
+	return &block{formats: formats{values{
 		d: d, spec: spec, scope: s, title: spec.kind,
 		where: Where{Attrs: map[string]diag.Range{}}, meant: map[string]bool{},
-	}
+	}}}
 }
 
 // block is one block of the inventory before it is decoded. Its contents are checked against its
 // spec; its attributes are not evaluated yet.
 type block struct {
+	formats
+	raw hcl.Blocks
+}
+
+// formats parses attribute values that have a syntax of their own, such as addresses, URLs and
+// durations.
+type formats struct{ values }
+
+// values evaluates the attributes of a block to strings, numbers, lists and maps.
+type values struct {
 	d     *decoder
 	spec  blockSpec
 	scope scope
@@ -64,7 +74,6 @@ type block struct {
 	name  string
 	where Where
 	attrs hcl.Attributes
-	raw   hcl.Blocks
 	// meant holds the attributes that were written with a spelling mistake. They are not reported
 	// as missing.
 	meant map[string]bool
@@ -228,7 +237,7 @@ func (b *block) missing() {
 	}
 }
 
-func (b *block) reportMissing(a attrSpec, at diag.Range) {
+func (b *values) reportMissing(a attrSpec, at diag.Range) {
 	b.d.report(diag.Problem{
 		Code: CodeMissingAttribute, At: &at,
 		Summary: fmt.Sprintf("%s lacks %s", b.title, a.name),

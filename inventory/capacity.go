@@ -94,7 +94,7 @@ func (c *Cluster) capacityNames() []string {
 	return names
 }
 
-func (b *block) capacity(c *Capacity) {
+func decodeCapacity(b *block, c *Capacity) {
 	c.Where = b.where
 	choice(b, "profile", &c.Profile, "lean", "standard", "large")
 	number(b, "tolerate", &c.Tolerate, counts)
@@ -109,7 +109,7 @@ func (b *block) capacity(c *Capacity) {
 			b.d.unique(set, inner.spec.kind, t.Check, t.Where)
 			c.Thresholds = append(c.Thresholds, t)
 		case expiringWaiveSpec.kind:
-			c.Waivers = append(c.Waivers, inner.waiver())
+			c.Waivers = append(c.Waivers, decodeWaiver(inner))
 		default:
 			w := Workload{Where: inner.where, Name: inner.name}
 			number(inner, "replicas", &w.Replicas, counts)
@@ -122,7 +122,7 @@ func (b *block) capacity(c *Capacity) {
 }
 
 // checkThresholds reports thresholds of checks that do not exist or have none.
-func (d *decoder) checkThresholds(thresholds []Threshold) {
+func (d validator) checkThresholds(thresholds []Threshold) {
 	var able []string
 	for _, c := range CapacityChecks() {
 		if c.Unit != "" {
@@ -141,7 +141,7 @@ func (d *decoder) checkThresholds(thresholds []Threshold) {
 	}
 }
 
-func (d *decoder) checkThreshold(t Threshold, c CapacityCheck, able []string) {
+func (d validator) checkThreshold(t Threshold, c CapacityCheck, able []string) {
 	switch {
 	case c.Unit == "":
 		d.badThreshold(t, "name", fmt.Sprintf("%s has no threshold", c.ID),
@@ -157,6 +157,6 @@ func (d *decoder) checkThreshold(t Threshold, c CapacityCheck, able []string) {
 	}
 }
 
-func (d *decoder) badThreshold(t Threshold, attr, summary, fix string) {
+func (d validator) badThreshold(t Threshold, attr, summary, fix string) {
 	d.report(diag.Problem{Code: CodeThreshold, At: t.Where.At(attr).Ptr(), Summary: summary, Fix: fix})
 }

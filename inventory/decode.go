@@ -34,37 +34,37 @@ func (d *decoder) blocks(f *block) {
 		}
 		switch b.spec.kind {
 		case clusterSpec.kind:
-			b.cluster(c)
+			decodeCluster(b, c)
 		case sshSpec.kind:
-			b.ssh(&c.SSH)
+			decodeSSH(b, &c.SSH)
 		case artifactsSpec.kind:
-			b.artifacts(&c.Artifacts)
+			decodeArtifacts(b, &c.Artifacts)
 		case calicoSpec.kind:
-			b.calico(&c.Calico)
+			decodeCalico(b, &c.Calico)
 		case capacitySpec.kind:
-			b.capacity(&c.Capacity)
+			decodeCapacity(b, &c.Capacity)
 		case preflightSpec.kind:
-			b.preflight(&c.Preflight)
+			decodePreflight(b, &c.Preflight)
 		case packagesSpec.kind:
 			c.Packages.Where = b.where
 			b.flag("install", &c.Packages.Install)
 		case puppetdbSpec.kind:
-			b.puppetdb(&c.PuppetDB)
+			decodePuppetDB(b, &c.PuppetDB)
 		case puppetSpec.kind:
-			b.puppet(&c.Puppet)
+			decodePuppet(b, &c.Puppet)
 		case bigipSpec.kind:
-			c.BigIPs = append(c.BigIPs, b.bigip())
+			c.BigIPs = append(c.BigIPs, decodeBigIP(b))
 		case string(RoleMaster):
-			c.KubeMasters = append(c.KubeMasters, b.hosts(RoleMaster)...)
+			c.KubeMasters = append(c.KubeMasters, decodeHosts(b, RoleMaster)...)
 		case string(RoleNode):
-			c.KubeNodes = append(c.KubeNodes, b.hosts(RoleNode)...)
+			c.KubeNodes = append(c.KubeNodes, decodeHosts(b, RoleNode)...)
 		default:
-			b.component(c)
+			decodeComponent(b, c)
 		}
 	})
 }
 
-func (b *block) cluster(c *Cluster) {
+func decodeCluster(b *block, c *Cluster) {
 	c.Where, c.Name = b.where, b.name
 	b.version("kubernetes", &c.Kubernetes)
 	b.masters("masters", &c.Masters)
@@ -106,7 +106,7 @@ func (b *block) masters(name string, dst *[]string) {
 	}
 }
 
-func (b *block) ssh(s *SSH) {
+func decodeSSH(b *block, s *SSH) {
 	s.Where = b.where
 	b.text("user", &s.User)
 	choice(b, "become", &s.Become, BecomeNone, BecomeSudo)
@@ -120,7 +120,7 @@ func (b *block) ssh(s *SSH) {
 	number(b, "port", &s.Port, ports)
 }
 
-func (b *block) bigip() BigIP {
+func decodeBigIP(b *block) BigIP {
 	f5 := BigIP{Where: b.where, Name: b.name, Manage: ManageManual}
 	b.address("peer_address", &f5.PeerAddress)
 	number(b, "as_number", &f5.ASNumber, asNumbers)
@@ -150,7 +150,7 @@ func (b *block) bigip() BigIP {
 		if !first {
 			s = &SSH{}
 		}
-		inner.ssh(s)
+		decodeSSH(inner, s)
 		if s.BecomePassword.IsSet() {
 			b.d.report(diag.Problem{
 				Code: CodeUnused, Severity: diag.Warning, At: inner.where.At("become_password").Ptr(),
@@ -162,14 +162,14 @@ func (b *block) bigip() BigIP {
 	return f5
 }
 
-// hosts decodes a block into one host or, with for_each, into one host for each row.
-func (b *block) hosts(r Role) []Host {
+// decodeHosts decodes a block into one host or, with for_each, into one host for each row.
+func decodeHosts(b *block, r Role) []Host {
 	var hosts []Host
-	b.rows(func(row *block) { hosts = append(hosts, row.host(r)) })
+	b.rows(func(row *block) { hosts = append(hosts, decodeHost(row, r)) })
 	return hosts
 }
 
-func (b *block) host(r Role) Host {
+func decodeHost(b *block, r Role) Host {
 	h := Host{Where: b.where, Role: r, Name: b.name}
 	b.address("address", &h.Address)
 	b.failureDomain("failure_domain", &h.FailureDomain)
@@ -183,9 +183,9 @@ func (b *block) host(r Role) Host {
 		}
 		switch inner.spec.kind {
 		case hostSSHSpec.kind:
-			inner.ssh(&to.SSH)
+			decodeSSH(inner, &to.SSH)
 		case kubeletSpec.kind:
-			inner.kubelet(&to.Kubelet)
+			decodeKubelet(inner, &to.Kubelet)
 		}
 	})
 	return h

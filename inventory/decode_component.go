@@ -1,7 +1,7 @@
 package inventory
 
-// component decodes the blocks of the programs that hosts run.
-func (b *block) component(c *Cluster) {
+// decodeComponent decodes the blocks of the programs that hosts run.
+func decodeComponent(b *block, c *Cluster) {
 	switch b.spec.kind {
 	case etcdSpec.kind:
 		c.Etcd.Where = b.where
@@ -18,37 +18,37 @@ func (b *block) component(c *Cluster) {
 		b.version("version", &c.CoreDNS.Version)
 		number(b, "replicas", &c.CoreDNS.Replicas, atLeastOne)
 	case kubeletSpec.kind:
-		b.kubelet(&c.Kubelet)
+		decodeKubelet(b, &c.Kubelet)
 	case kubeProxySpec.kind:
 		c.KubeProxy.Where = b.where
 		b.settings("config", &c.KubeProxy.Config)
 		b.args("extra_args", &c.KubeProxy.ExtraArgs)
 	case "runc":
-		b.versionOnly(&c.Runc)
+		decodeVersionOnly(b, &c.Runc)
 	case "cni":
-		b.versionOnly(&c.CNI)
+		decodeVersionOnly(b, &c.CNI)
 	case "pause":
-		b.versionOnly(&c.Pause)
+		decodeVersionOnly(b, &c.Pause)
 	case "apiserver":
-		b.program(&c.APIServer)
+		decodeProgram(b, &c.APIServer)
 	case "controller_manager":
-		b.program(&c.ControllerManager)
+		decodeProgram(b, &c.ControllerManager)
 	case "scheduler":
-		b.program(&c.Scheduler)
+		decodeProgram(b, &c.Scheduler)
 	}
 }
 
-func (b *block) versionOnly(c *Component) {
+func decodeVersionOnly(b *block, c *Component) {
 	c.Where = b.where
 	b.version("version", &c.Version)
 }
 
-func (b *block) program(p *Program) {
+func decodeProgram(b *block, p *Program) {
 	p.Where = b.where
 	b.args("extra_args", &p.ExtraArgs)
 }
 
-func (b *block) kubelet(k *Kubelet) {
+func decodeKubelet(b *block, k *Kubelet) {
 	k.Where = b.where
 	number(b, "max_pods", &k.MaxPods, podCounts)
 	b.settings("config", &k.Config)
@@ -61,7 +61,7 @@ func (b *block) kubelet(k *Kubelet) {
 	}
 }
 
-func (b *block) artifacts(a *Artifacts) {
+func decodeArtifacts(b *block, a *Artifacts) {
 	a.Where = b.where
 	b.url("mirror", &a.Mirror)
 	b.registry("registry", &a.Registry)
@@ -72,7 +72,7 @@ func (b *block) artifacts(a *Artifacts) {
 	number(b, "fan_out_port", &a.FanOutPort, userPorts)
 }
 
-func (b *block) calico(c *Calico) {
+func decodeCalico(b *block, c *Calico) {
 	c.Where = b.where
 	b.version("version", &c.Version)
 	number(b, "as_number", &c.ASNumber, asNumbers)

@@ -11,7 +11,7 @@ import (
 )
 
 // expression reports that an attribute cannot be evaluated. The message is HCL's.
-func (b *block) expression(spec attrSpec, at diag.Range, diags hcl.Diagnostics) {
+func (b *values) expression(spec attrSpec, at diag.Range, diags hcl.Diagnostics) {
 	for _, h := range diags {
 		if h.Severity != hcl.DiagError {
 			continue
@@ -47,7 +47,7 @@ func (b *block) expression(spec attrSpec, at diag.Range, diags hcl.Diagnostics) 
 }
 
 // reference replaces HCL's message about an unknown name in an expression.
-func (b *block) reference(p *diag.Problem, spec attrSpec, h *hcl.Diagnostic) {
+func (b *values) reference(p *diag.Problem, spec attrSpec, h *hcl.Diagnostic) {
 	var t hcl.Traversal
 	if e, ok := h.Expression.(*hclsyntax.ScopeTraversalExpr); ok {
 		t = e.Traversal
@@ -93,7 +93,7 @@ var secretSource = regexp.MustCompile(`\b(file|env|sensitive)\(`)
 // mayQuoteSecret reports whether the error of a failed expression may quote a secret. HCL marks sensitive
 // values, but not the errors about them. Only the error of a single file() or env() is safe: it
 // names the file or variable that was not found.
-func (b *block) mayQuoteSecret(spec attrSpec, failed string) bool {
+func (b *values) mayQuoteSecret(spec attrSpec, failed string) bool {
 	expr := b.attrs[spec.name].Expr
 	for _, t := range expr.Variables() {
 		if v, diags := t.TraverseAbs(b.scope.eval); !diags.HasErrors() && v.HasMarkDeep(sensitive) {

@@ -14,7 +14,7 @@ import (
 // Strings that describe connections, and taints.
 
 // url reads the URL of a web server, with or without a path.
-func (b *block) url(name string, dst *string) {
+func (b *formats) url(name string, dst *string) {
 	if !b.text(name, dst) {
 		return
 	}
@@ -40,7 +40,7 @@ func (b *block) url(name string, dst *string) {
 }
 
 // registry reads HOST or HOST:PORT.
-func (b *block) registry(name string, dst *string) {
+func (b *formats) registry(name string, dst *string) {
 	if !b.text(name, dst) || isRegistry(*dst) {
 		return
 	}
@@ -68,7 +68,7 @@ func isHost(s string) bool {
 }
 
 // hostName reads a host name or an IPv4 address.
-func (b *block) hostName(name string, dst *string) {
+func (b *formats) hostName(name string, dst *string) {
 	if b.text(name, dst) && !isHost(*dst) {
 		b.badEndpoint(name, *dst, "a host name or IPv4 address")
 	}
@@ -77,7 +77,7 @@ func (b *block) hostName(name string, dst *string) {
 var userName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
 // jump reads [user@]host[:port].
-func (b *block) jump(name string, dst *string) {
+func (b *formats) jump(name string, dst *string) {
 	if !b.text(name, dst) {
 		return
 	}
@@ -90,7 +90,7 @@ func (b *block) jump(name string, dst *string) {
 	}
 }
 
-func (b *block) badEndpoint(name, text, want string) {
+func (b *formats) badEndpoint(name, text, want string) {
 	b.d.report(diag.Problem{
 		Code: CodeEndpoint, At: b.where.At(name).Ptr(),
 		Summary: fmt.Sprintf("%s %q is not %s", name, text, want), Fix: "write " + b.spec.mustAttr(name).sample(),
@@ -99,7 +99,7 @@ func (b *block) badEndpoint(name, text, want string) {
 
 // hostKey reads a public key as in known_hosts and in the output of ssh-keyscan, without the host
 // in front. The SSH client checks later whether it is a valid key.
-func (b *block) hostKey(name string, dst *string) {
+func (b *formats) hostKey(name string, dst *string) {
 	if !b.text(name, dst) {
 		return
 	}
@@ -123,7 +123,7 @@ func isKeyType(s string) bool {
 	return strings.HasPrefix(s, "ssh-") || strings.HasPrefix(s, "ecdsa-sha2-") || strings.HasPrefix(s, "sk-")
 }
 
-func (b *block) badHostKey(name, fix string) {
+func (b *formats) badHostKey(name, fix string) {
 	b.d.report(diag.Problem{
 		Code: CodeHostKey, At: b.where.At(name).Ptr(),
 		Summary: name + " is not a host's public key: type and key", Fix: fix,
@@ -131,7 +131,7 @@ func (b *block) badHostKey(name, fix string) {
 }
 
 // taints reads a list of KEY[=VALUE]:EFFECT.
-func (b *block) taints(name string, dst *[]Taint) {
+func (b *formats) taints(name string, dst *[]Taint) {
 	list, ok := b.texts(name)
 	if !ok {
 		return

@@ -64,7 +64,7 @@ func (d *decoder) load(o Options, files []file) (*Cluster, diag.Problems) {
 	if len(files) > 0 {
 		d.checkSettings(d.cluster)
 		d.fill(d.cluster)
-		d.validate()
+		validator{d}.validate()
 	}
 	d.dropRepeated()
 	d.dropPartial()

@@ -35,7 +35,7 @@ func (c *Cluster) ReadyToProvision() diag.Problems {
 }
 
 // checkPinned compares cluster.masters with the kube_master blocks.
-func (d *decoder) checkPinned(c *Cluster) {
+func (d validator) checkPinned(c *Cluster) {
 	if len(c.Masters) == 0 {
 		return
 	}
@@ -74,7 +74,7 @@ func (d *decoder) checkPinned(c *Cluster) {
 	}
 }
 
-func (d *decoder) unknownMaster(c *Cluster, name, near string, at diag.Range) {
+func (d validator) unknownMaster(c *Cluster, name, near string, at diag.Range) {
 	p := diag.Problem{
 		Code: CodeUnknownMaster, At: &at,
 		Summary: fmt.Sprintf("masters names %q, but there is no such kube_master", name),
@@ -92,7 +92,7 @@ func (d *decoder) unknownMaster(c *Cluster, name, near string, at diag.Range) {
 }
 
 // checkReflectors checks that the route reflectors fit the topology and are hosts of the inventory.
-func (d *decoder) checkReflectors(c *Cluster) {
+func (d validator) checkReflectors(c *Cluster) {
 	w := c.Calico.Where
 	if c.Calico.Topology == TopologyRouteReflectors && len(c.Calico.RouteReflectors) == 0 && !w.Written("route_reflectors") {
 		d.report(diag.Problem{

@@ -9,7 +9,7 @@ import (
 )
 
 // address reads the IPv4 address of a machine.
-func (b *block) address(name string, dst *netip.Addr) {
+func (b *formats) address(name string, dst *netip.Addr) {
 	var text string
 	if !b.text(name, &text) {
 		return
@@ -39,7 +39,7 @@ func (b *block) address(name string, dst *netip.Addr) {
 }
 
 // cidr reads an IPv4 network.
-func (b *block) cidr(name string, dst *netip.Prefix) {
+func (b *formats) cidr(name string, dst *netip.Prefix) {
 	var text string
 	if b.text(name, &text) {
 		*dst = b.asCIDR(name, text, b.where.At(name))
@@ -49,7 +49,7 @@ func (b *block) cidr(name string, dst *netip.Prefix) {
 }
 
 // cidrs reads a list of IPv4 networks. Invalid ones are reported and left out.
-func (b *block) cidrs(name string, dst *[]netip.Prefix) {
+func (b *formats) cidrs(name string, dst *[]netip.Prefix) {
 	list, ok := b.texts(name)
 	if !ok {
 		return
@@ -61,7 +61,7 @@ func (b *block) cidrs(name string, dst *[]netip.Prefix) {
 	}
 }
 
-func (b *block) asCIDR(name, text string, at diag.Range) netip.Prefix {
+func (b *formats) asCIDR(name, text string, at diag.Range) netip.Prefix {
 	prefix, err := netip.ParsePrefix(text)
 	switch {
 	case err != nil || !prefix.Addr().Is4():

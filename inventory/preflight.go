@@ -55,12 +55,12 @@ var PreflightChecks = []string{
 	"selinux-enforcing", "sudo-logs", "swap-on", "systemd-missing",
 }
 
-func (b *block) preflight(p *Preflight) {
+func decodePreflight(b *block, p *Preflight) {
 	p.Where = b.where
-	b.each(map[string]diag.Range{}, func(inner *block, _ bool) { p.Waivers = append(p.Waivers, inner.waiver()) })
+	b.each(map[string]diag.Range{}, func(inner *block, _ bool) { p.Waivers = append(p.Waivers, decodeWaiver(inner)) })
 }
 
-func (b *block) waiver() Waiver {
+func decodeWaiver(b *block) Waiver {
 	w := Waiver{Where: b.where, Check: b.name}
 	if list, ok := b.texts("hosts"); ok {
 		if len(list) == 0 {
@@ -75,7 +75,7 @@ func (b *block) waiver() Waiver {
 
 // checkWaivers reports waivers for unknown checks and hosts. A misspelt one would have no effect,
 // which the operator would notice only when the check fails.
-func (d *decoder) checkWaivers(waivers []Waiver, checks, hosts []string) {
+func (d validator) checkWaivers(waivers []Waiver, checks, hosts []string) {
 	for i, w := range waivers {
 		if !slices.Contains(checks, w.Check) && dnsLabel.MatchString(w.Check) {
 			d.report(diag.Problem{
@@ -96,7 +96,7 @@ func (d *decoder) checkWaivers(waivers []Waiver, checks, hosts []string) {
 }
 
 // checkDuplicateWaiver reports a second waiver for the same check and host. Its reason would never be shown.
-func (d *decoder) checkDuplicateWaiver(w Waiver, before []Waiver) {
+func (d validator) checkDuplicateWaiver(w Waiver, before []Waiver) {
 	for _, b := range before {
 		shared := slices.ContainsFunc(w.Hosts, func(h string) bool { return slices.Contains(b.Hosts, h) })
 		if b.Check != w.Check || !shared && len(b.Hosts) > 0 && len(w.Hosts) > 0 {

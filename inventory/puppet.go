@@ -18,7 +18,7 @@ var (
 	agentHold = span{10 * 60, 24 * 60 * 60}
 )
 
-func (b *block) puppet(p *Puppet) {
+func decodePuppet(b *block, p *Puppet) {
 	p.Where = b.where
 	b.flag("disable", &p.Disable)
 	b.duration("wait", &p.Wait, agentWait)

@@ -57,7 +57,7 @@ var (
 // reject most facts. A longer age than the maximum would accept hosts that no longer exist.
 var factAges = span{60, 7 * 24 * 60 * 60}
 
-func (b *block) puppetdb(p *PuppetDB) {
+func decodePuppetDB(b *block, p *PuppetDB) {
 	*p = DefaultPuppetDB()
 	p.Where = b.where
 	b.url("url", &p.URL)
@@ -124,7 +124,7 @@ func IsFactPath(text string) bool { return factPath.MatchString(text) }
 func IsCertname(text string) bool { return certname.MatchString(text) }
 
 // certname reads the name in a host's Puppet certificate.
-func (b *block) certname(name string, dst *string) {
+func (b *formats) certname(name string, dst *string) {
 	if !b.text(name, dst) || certname.MatchString(*dst) {
 		return
 	}
@@ -137,7 +137,7 @@ func (b *block) certname(name string, dst *string) {
 }
 
 // checkCertnames reports a certname of two hosts. Both would get the SSH host keys of one.
-func (d *decoder) checkCertnames(c *Cluster) {
+func (d validator) checkCertnames(c *Cluster) {
 	first := map[string]Host{}
 	for _, h := range c.Hosts() {
 		before, taken := first[h.Certname]

@@ -41,7 +41,7 @@ var reservedFlags = map[string]map[string]string{
 }
 
 // reserved reports a flag that drover relies on.
-func (b *block) reserved(name, flag string, at diag.Range) bool {
+func (b *values) reserved(name, flag string, at diag.Range) bool {
 	fix, is := reservedFlags[b.spec.kind][flag]
 	if !is {
 		return false

@@ -15,7 +15,7 @@ import (
 var flagName = regexp.MustCompile(`^[a-z0-9][A-Za-z0-9-]*$`)
 
 // flag reads true or false.
-func (b *block) flag(name string, dst *bool) {
+func (b *values) flag(name string, dst *bool) {
 	v, ok := b.value(name)
 	if !ok {
 		return
@@ -28,7 +28,7 @@ func (b *block) flag(name string, dst *bool) {
 }
 
 // settings reads fields of a configuration file.
-func (b *block) settings(name string, dst *Settings) {
+func (b *values) settings(name string, dst *Settings) {
 	v, ok := b.value(name)
 	if !ok {
 		return
@@ -50,7 +50,7 @@ func (b *block) settings(name string, dst *Settings) {
 }
 
 // plain converts a value to the Go type that JSON would give.
-func (b *block) plain(what string, v cty.Value, at diag.Range) (any, bool) {
+func (b *values) plain(what string, v cty.Value, at diag.Range) (any, bool) {
 	t := v.Type()
 	switch {
 	case v.IsNull():
@@ -88,7 +88,7 @@ func (b *block) plain(what string, v cty.Value, at diag.Range) (any, bool) {
 }
 
 // args reads flags. A value is a string, a number, true or false, or a list of those.
-func (b *block) args(name string, dst *Args) {
+func (b *values) args(name string, dst *Args) {
 	v, ok := b.value(name)
 	if !ok {
 		return
@@ -129,7 +129,7 @@ func (b *block) args(name string, dst *Args) {
 	*dst = args
 }
 
-func (b *block) badFlag(name, key string, at diag.Range) {
+func (b *values) badFlag(name, key string, at diag.Range) {
 	fix := "write the name of the flag: lower-case letters, digits and dashes"
 	bare, _, _ := strings.Cut(strings.TrimLeft(key, "-"), "=")
 	if better := strings.ReplaceAll(bare, "_", "-"); flagName.MatchString(better) && better != key {

@@ -52,7 +52,7 @@ func (b *block) checkName() {
 }
 
 // labels reads the labels of a Kubernetes node.
-func (b *block) labels(name string, dst *map[string]string) {
+func (b *formats) labels(name string, dst *map[string]string) {
 	m, ok := b.textMap(name)
 	if !ok {
 		return
@@ -73,13 +73,13 @@ func (b *block) labels(name string, dst *map[string]string) {
 }
 
 // failureDomain reads a failure domain. It becomes the value of the zone label.
-func (b *block) failureDomain(name string, dst *string) {
+func (b *formats) failureDomain(name string, dst *string) {
 	if b.text(name, dst) && !labelValue.MatchString(*dst) {
 		b.badLabel(fmt.Sprintf("%s %q cannot be the value of a label", name, *dst), b.where.At(name))
 	}
 }
 
-func (b *block) badLabel(summary string, at diag.Range) {
+func (b *formats) badLabel(summary string, at diag.Range) {
 	b.d.report(diag.Problem{
 		Code: CodeLabel, At: &at, Summary: summary,
 		Fix: "use at most 63 letters, digits, - _ and . with a letter or digit at both ends (a key may begin with a domain and /)",
@@ -96,7 +96,7 @@ func isLabelKey(key string) bool {
 }
 
 // version reads a version such as 1.37.2.
-func (b *block) version(name string, dst *string) {
+func (b *formats) version(name string, dst *string) {
 	if !b.text(name, dst) || version.MatchString(*dst) {
 		return
 	}
@@ -112,7 +112,7 @@ func (b *block) version(name string, dst *string) {
 }
 
 // endpoint reads HOST:PORT.
-func (b *block) endpoint(name string, dst *string) {
+func (b *formats) endpoint(name string, dst *string) {
 	if !b.text(name, dst) || isEndpoint(*dst) {
 		return
 	}
@@ -142,26 +142,26 @@ func isEndpoint(s string) bool {
 
 // path reads the name of a local file. Relative names are resolved against the directory of the
 // inventory file, as with file(). ~ is expanded by the code that opens the file.
-func (b *block) path(name string, dst *string) {
+func (b *formats) path(name string, dst *string) {
 	if b.text(name, dst) && !filepath.IsAbs(*dst) && !strings.HasPrefix(*dst, "~") {
 		*dst = filepath.Join(b.scope.dir, *dst)
 	}
 }
 
 // cpu reads an amount of CPU as Kubernetes writes it.
-func (b *block) cpu(name string, dst *MilliCPU) {
+func (b *formats) cpu(name string, dst *MilliCPU) {
 	if n, ok := b.quantity(name, cpuUnits()); ok {
 		*dst = MilliCPU(n)
 	}
 }
 
-func (b *block) memory(name string, dst *Bytes) {
+func (b *formats) memory(name string, dst *Bytes) {
 	if n, ok := b.quantity(name, memoryUnits()); ok {
 		*dst = Bytes(n)
 	}
 }
 
-func (b *block) quantity(name string, units map[string]int64) (int64, bool) {
+func (b *formats) quantity(name string, units map[string]int64) (int64, bool) {
 	var text string
 	if !b.text(name, &text) {
 		return 0, false
@@ -182,7 +182,7 @@ func (b *block) quantity(name string, units map[string]int64) (int64, bool) {
 type span struct{ min, max Seconds }
 
 // duration reads a duration in whole seconds, in Go's format.
-func (b *block) duration(name string, dst *Seconds, l span) {
+func (b *formats) duration(name string, dst *Seconds, l span) {
 	var text string
 	if !b.text(name, &text) {
 		if b.where.Written(name) {
@@ -222,7 +222,7 @@ func (d Date) Over(now time.Time) bool {
 }
 
 // date reads a day.
-func (b *block) date(name string, dst *Date) {
+func (b *formats) date(name string, dst *Date) {
 	var text string
 	if _, known := b.spec.attr(name); !known || !b.text(name, &text) {
 		return

@@ -8,9 +8,12 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// validator checks the decoded cluster as a whole, and reports to its decoder.
+type validator struct{ *decoder }
+
 // validate checks what needs more than one block. Invalid values were reported before and are zero
 // here, so they are skipped.
-func (d *decoder) validate() {
+func (d validator) validate() {
 	c := d.cluster
 	d.checkNames(c)
 	d.checkAddresses(c)
@@ -48,7 +51,7 @@ func (c *Cluster) machines() []machine {
 	return all
 }
 
-func (d *decoder) checkNames(c *Cluster) {
+func (d validator) checkNames(c *Cluster) {
 	first := map[string]diag.Range{}
 	for _, p := range c.machines() {
 		d.unique(first, p.kind, p.name, p.where)
@@ -79,7 +82,7 @@ func (d *decoder) unique(first map[string]diag.Range, kind, name string, w Where
 	d.report(p)
 }
 
-func (d *decoder) checkAddresses(c *Cluster) {
+func (d validator) checkAddresses(c *Cluster) {
 	first := map[netip.Addr]machine{}
 	for _, p := range c.machines() {
 		if !p.address.IsValid() {
@@ -101,7 +104,7 @@ func (d *decoder) checkAddresses(c *Cluster) {
 
 // checkNetworks reports networks of pods and services that overlap each other or contain a machine.
 // Some addresses in an overlap are unreachable.
-func (d *decoder) checkNetworks(c *Cluster) {
+func (d validator) checkNetworks(c *Cluster) {
 	if c.PodCIDR.IsValid() && c.ServiceCIDR.IsValid() && c.PodCIDR.Overlaps(c.ServiceCIDR) {
 		attr, other := "service_cidr", "pod_cidr"
 		if !c.Where.Written(attr) {
@@ -120,7 +123,7 @@ func (d *decoder) checkNetworks(c *Cluster) {
 	}
 }
 
-func (d *decoder) checkOutside(c *Cluster, p machine, attr string, network netip.Prefix) {
+func (d validator) checkOutside(c *Cluster, p machine, attr string, network netip.Prefix) {
 	if !network.IsValid() || !p.address.IsValid() || !network.Contains(p.address) {
 		return
 	}
@@ -140,7 +143,7 @@ func (c *Cluster) origin(attr string) string {
 	return fmt.Sprintf("%s is set at %s.", attr, c.Where.At(attr))
 }
 
-func (d *decoder) checkBlockSize(c *Cluster) {
+func (d validator) checkBlockSize(c *Cluster) {
 	size := c.Calico.BlockSize
 	if size == 0 || !c.PodCIDR.IsValid() || size >= c.PodCIDR.Bits() {
 		return
@@ -159,7 +162,7 @@ func (d *decoder) checkBlockSize(c *Cluster) {
 
 // checkPresent reports missing blocks that every inventory needs. Call it only if all files could
 // be read.
-func (d *decoder) checkPresent(c *Cluster) {
+func (d validator) checkPresent(c *Cluster) {
 	at := c.Where.Block
 	if _, ok := d.seen[clusterSpec.kind]; !ok {
 		d.report(diag.Problem{

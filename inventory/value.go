@@ -16,7 +16,7 @@ import (
 
 // evaluate returns the value of an attribute. ok is false if the value is wrong or null, or if it
 // depends on a value that was reported as wrong.
-func (b *block) evaluate(name string) (v cty.Value, ok bool) {
+func (b *values) evaluate(name string) (v cty.Value, ok bool) {
 	attr, written := b.attrs[name]
 	if !written {
 		return cty.NilVal, false
@@ -46,7 +46,7 @@ func (b *block) evaluate(name string) (v cty.Value, ok bool) {
 }
 
 // value returns the value of an attribute without marks. The value is fully known.
-func (b *block) value(name string) (v cty.Value, ok bool) {
+func (b *values) value(name string) (v cty.Value, ok bool) {
 	v, ok = b.evaluate(name)
 	if !ok {
 		return cty.NilVal, false
@@ -71,7 +71,7 @@ func (b *block) value(name string) (v cty.Value, ok bool) {
 
 // hideSecret hides a password that is written in the inventory itself. A reference to one stays
 // visible, so that mistakes in it can be seen.
-func (b *block) hideSecret(attr *hcl.Attribute) {
+func (b *values) hideSecret(attr *hcl.Attribute) {
 	if call, diags := hcl.ExprCall(attr.Expr); !diags.HasErrors() && (call.Name == "file" || call.Name == "env") {
 		return
 	}
@@ -81,7 +81,7 @@ func (b *block) hideSecret(attr *hcl.Attribute) {
 	b.d.sources.hide(rangeOf(attr.Range))
 }
 
-func (b *block) sensitive(name string, at diag.Range) {
+func (b *values) sensitive(name string, at diag.Range) {
 	b.d.report(diag.Problem{
 		Code: CodeSensitive, At: &at,
 		Summary: fmt.Sprintf("%s has a sensitive value, and drover shows this attribute", name),
@@ -90,7 +90,7 @@ func (b *block) sensitive(name string, at diag.Range) {
 	})
 }
 
-func (b *block) wrongType(name, want string, got cty.Value) {
+func (b *values) wrongType(name, want string, got cty.Value) {
 	spec, _ := b.spec.attr(name)
 	b.d.report(diag.Problem{
 		Code: CodeWrongType, At: b.where.At(name).Ptr(),
@@ -100,7 +100,7 @@ func (b *block) wrongType(name, want string, got cty.Value) {
 }
 
 // wrongInner reports an element of a list or map that is not a string.
-func (b *block) wrongInner(what string, got cty.Value, at diag.Range) {
+func (b *values) wrongInner(what string, got cty.Value, at diag.Range) {
 	fix := "put it in quotes"
 	if got.IsNull() || !got.Type().IsPrimitiveType() {
 		fix = "write a string, in quotes"
@@ -132,7 +132,7 @@ func kindOf(v cty.Value) string {
 }
 
 // text reads a string that is not empty.
-func (b *block) text(name string, dst *string) bool {
+func (b *values) text(name string, dst *string) bool {
 	if _, written := b.attrs[name]; !written {
 		return false
 	}
@@ -156,7 +156,7 @@ func (b *block) text(name string, dst *string) bool {
 	return true
 }
 
-func (b *block) empty(name string, at diag.Range) {
+func (b *values) empty(name string, at diag.Range) {
 	spec, isAttr := b.spec.attr(name)
 	fix := "remove it"
 	if isAttr && spec.required {
@@ -168,7 +168,7 @@ func (b *block) empty(name string, at diag.Range) {
 }
 
 // secret reads a password without the newline at its end.
-func (b *block) secret(name string, dst *Secret) {
+func (b *values) secret(name string, dst *Secret) {
 	v, ok := b.value(name)
 	if !ok {
 		return
@@ -253,7 +253,7 @@ func number[T ~int | ~uint32](b *block, name string, dst *T, l limits) {
 }
 
 // float reads a number of at least 0, whole or not. *dst stays nil without one.
-func (b *block) float(name string, dst **float64) {
+func (b *values) float(name string, dst **float64) {
 	v, ok := b.value(name)
 	if !ok {
 		return
@@ -274,7 +274,7 @@ func (b *block) float(name string, dst **float64) {
 }
 
 // texts reads a list of strings. ok is false if any of them is wrong.
-func (b *block) texts(name string) (list []string, ok bool) {
+func (b *values) texts(name string) (list []string, ok bool) {
 	v, ok := b.value(name)
 	if !ok {
 		return nil, false
@@ -306,7 +306,7 @@ func (b *block) texts(name string) (list []string, ok bool) {
 }
 
 // textMap reads a map of strings.
-func (b *block) textMap(name string) (m map[string]string, ok bool) {
+func (b *values) textMap(name string) (m map[string]string, ok bool) {
 	v, ok := b.value(name)
 	if !ok {
 		return nil, false
@@ -332,7 +332,7 @@ func (b *block) textMap(name string) (m map[string]string, ok bool) {
 }
 
 // locateKeys stores the positions of the values in a literal map.
-func (b *block) locateKeys(name string) {
+func (b *values) locateKeys(name string) {
 	pairs, _ := hcl.ExprMap(b.attrs[name].Expr)
 	for _, p := range pairs {
 		key, diags := p.Key.Value(b.scope.eval)
