@@ -19,14 +19,14 @@ import (
 // between two clusters that are the same: keys, serial numbers, times, how often
 // something was started, who held the fleet's lock. Of a certificate it tells whom it
 // is for.
-func (f *Fleet) End() string {
+func (ms *machines) End() string {
 	var out strings.Builder
-	for _, h := range f.Hosts {
+	for _, h := range ms.Hosts {
 		for _, line := range h.Holds() {
 			fmt.Fprintln(&out, h.Name, line)
 		}
 	}
-	for _, object := range f.Objects() {
+	for _, object := range ms.Objects() {
 		fmt.Fprintln(&out, "cluster", object)
 	}
 	return out.String()
@@ -120,11 +120,11 @@ func certificate(text string) string {
 
 // Objects are all that the API holds: of a Node with its labels, its taints and whether it is
 // cordoned, of a pod with its node.
-func (f *Fleet) Objects() []string {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
+func (cp *controlPlane) Objects() []string {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
 	var out []string
-	for k, objects := range f.api.objects {
+	for k, objects := range cp.api.objects {
 		for name, o := range objects {
 			line := fmt.Sprintf("%s %s %s %s", cmp.Or(k.group, "core"), k.kind, name, Said(o))
 			switch spec, _ := o["spec"].(object); k {
@@ -161,10 +161,10 @@ func Said(o map[string]any) string {
 }
 
 // UID is that of an object without a namespace, "" when there is none.
-func (f *Fleet) UID(of, name string) string {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	for k, objects := range f.api.objects {
+func (cp *controlPlane) UID(of, name string) string {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
+	for k, objects := range cp.api.objects {
 		if o := objects["/"+name]; k.kind == of && o != nil {
 			uid, _ := metadata(o)["uid"].(string)
 			return uid

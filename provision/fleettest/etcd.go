@@ -47,10 +47,10 @@ func member(address string, port int) string {
 }
 
 // StopEtcd has a host's etcd stop, and not come again by itself.
-func (f *Fleet) StopEtcd(name string) { f.StopFormerEtcd(f.Host(name)) }
+func (ms *machines) StopEtcd(name string) { ms.StopFormerEtcd(ms.Host(name)) }
 
 // StopFormerEtcd is StopEtcd for a machine that another may have the name of.
-func (f *Fleet) StopFormerEtcd(h *Host) {
+func (cp *controlPlane) StopFormerEtcd(h *Host) {
 	h.Machine.Edit(func(s *hosttest.State) {
 		u := s.Units[manifests.EtcdUnit]
 		u.Active = false
@@ -147,9 +147,9 @@ func (e *etcds) list() []etcdMember {
 }
 
 // EtcdMembers are etcd's members: NAME, of a learner "NAME (learner)".
-func (f *Fleet) EtcdMembers() []string {
+func (cp *controlPlane) EtcdMembers() []string {
 	var out []string
-	for _, m := range f.etcds.list() {
+	for _, m := range cp.etcds.list() {
 		name := m.name
 		if m.learner {
 			name += " (learner)"
@@ -161,18 +161,18 @@ func (f *Fleet) EtcdMembers() []string {
 }
 
 // EtcdChanges are the changes that etcd's members have had, in words.
-func (f *Fleet) EtcdChanges() []string {
-	f.etcds.mu.Lock()
-	defer f.etcds.mu.Unlock()
-	return slices.Clone(f.etcds.changes)
+func (cp *controlPlane) EtcdChanges() []string {
+	cp.etcds.mu.Lock()
+	defer cp.etcds.mu.Unlock()
+	return slices.Clone(cp.etcds.changes)
 }
 
 // StrikeEtcd has something happen when the n-th change of etcd's members from now on
 // has taken effect, of which nobody is told then.
-func (f *Fleet) StrikeEtcd(n int, do func()) {
-	f.etcds.mu.Lock()
-	defer f.etcds.mu.Unlock()
-	f.etcds.due, f.etcds.struck = n, do
+func (cp *controlPlane) StrikeEtcd(n int, do func()) {
+	cp.etcds.mu.Lock()
+	defer cp.etcds.mu.Unlock()
+	cp.etcds.due, cp.etcds.struck = n, do
 }
 
 func (e *etcds) changed(what string, do func(members []etcdMember) ([]etcdMember, error)) (strike func(), err error) {

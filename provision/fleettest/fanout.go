@@ -23,16 +23,16 @@ type copies struct {
 }
 
 // Rot has the host hand on wrong copies from now on.
-func (h *Host) Rot() { h.copies.rotten.Store(true) }
+func (c *copies) Rot() { c.rotten.Store(true) }
 
 // Handed is how many copies it has handed on, right or wrong.
-func (h *Host) Handed() int64 { return h.copies.handed.Load() }
+func (c *copies) Handed() int64 { return c.handed.Load() }
 
 // Keeps is how many copies it has for others.
-func (h *Host) Keeps() int {
-	h.copies.mu.Lock()
-	defer h.copies.mu.Unlock()
-	return len(h.copies.have)
+func (c *copies) Keeps() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.have)
 }
 
 func (c *copies) keep(name string) {
@@ -93,8 +93,8 @@ func handedOn(script string) (*url.URL, bool) {
 }
 
 // handOn has a host hand on what it has, if it is that.
-func (f *Fleet) handOn(from *url.URL, sum string) host.Result {
-	for _, h := range f.Hosts {
+func (ms *machines) handOn(from *url.URL, sum string) host.Result {
+	for _, h := range ms.Hosts {
 		if h.Address != from.Hostname() || !h.copies.has(from.Path) || path.Base(from.Path) != sum {
 			continue
 		}

@@ -24,23 +24,23 @@ type savedHost struct {
 }
 
 // Save keeps what the fleet holds.
-func (f *Fleet) Save() Saved {
+func (ms *machines) Save() Saved {
 	var s Saved
-	for _, h := range f.Machines() {
+	for _, h := range ms.Machines() {
 		s.hosts = append(s.hosts, savedHost{h.Machine.State(), h.joined.Load(), h.serves.Load(), h.dead.Load(), h.etcdRuns.Load(), h.wiped.Load()})
 	}
-	s.members = f.etcds.list()
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	s.objects, s.last = cloned(f.api.objects), f.api.last
+	s.members = ms.etcds.list()
+	ms.api.mu.Lock()
+	defer ms.api.mu.Unlock()
+	s.objects, s.last = cloned(ms.api.objects), ms.api.last
 	return s
 }
 
 // Restore makes the fleet hold what it held, to which nothing was done since. What
 // is still at work on it ends first: no drover may run.
-func (f *Fleet) Restore(s Saved) {
-	f.api.close()
-	for i, h := range f.Machines() {
+func (ms *machines) Restore(s Saved) {
+	ms.api.close()
+	for i, h := range ms.Machines() {
 		h.Server.Settle()
 		h.Machine.Restore(s.hosts[i].state)
 		h.joined.Store(s.hosts[i].joined)
@@ -49,22 +49,22 @@ func (f *Fleet) Restore(s Saved) {
 		h.dead.Store(s.hosts[i].dead)
 		h.wiped.Store(s.hosts[i].wiped)
 	}
-	f.etcds.mu.Lock()
-	f.etcds.members, f.etcds.changes = slices.Clone(s.members), nil
-	f.etcds.due = 0
-	f.etcds.lead.Store(0)
-	f.etcds.mu.Unlock()
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	f.api.objects, f.api.last = cloned(s.objects), s.last
-	f.api.writes, f.api.fault = 0, hosttest.Fault{}
+	ms.etcds.mu.Lock()
+	ms.etcds.members, ms.etcds.changes = slices.Clone(s.members), nil
+	ms.etcds.due = 0
+	ms.etcds.lead.Store(0)
+	ms.etcds.mu.Unlock()
+	ms.api.mu.Lock()
+	defer ms.api.mu.Unlock()
+	ms.api.objects, ms.api.last = cloned(s.objects), s.last
+	ms.api.writes, ms.api.fault = 0, hosttest.Fault{}
 }
 
 // Machines are all that run, the inventory's first.
-func (f *Fleet) Machines() []*Host {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return slices.Concat(f.Hosts, f.supplanted)
+func (ms *machines) Machines() []*Host {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return slices.Concat(ms.Hosts, ms.supplanted)
 }
 
 // cloned are the same objects, in maps of their own.
@@ -78,44 +78,44 @@ func cloned(objects map[kind]map[string]object) map[kind]map[string]object {
 
 // Writes is how many requests to change something the API has had since the fleet
 // was restored.
-func (f *Fleet) Writes() int {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	return f.api.writes
+func (cp *controlPlane) Writes() int {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
+	return cp.api.writes
 }
 
 // InjectWrite makes something go wrong with the N-th request from now on to change
 // something of the API, or with the first that matches: METHOD PATH. A fault that
 // breaks connections breaks those to all masters: they carry the requests.
-func (f *Fleet) InjectWrite(fault hosttest.Fault) {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
+func (cp *controlPlane) InjectWrite(fault hosttest.Fault) {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
 	if fault.N > 0 {
-		fault.N += f.api.writes
+		fault.N += cp.api.writes
 	}
-	f.api.fault = fault
+	cp.api.fault = fault
 }
 
 // DeadWebhook has the API answer changes of the objects whose path holds this, tried ones too,
 // as where a webhook that is asked about them is dead; "" ends that.
-func (f *Fleet) DeadWebhook(path string) {
-	if f.api.webhook.Store(nil); path != "" {
-		f.api.webhook.Store(&path)
+func (cp *controlPlane) DeadWebhook(path string) {
+	if cp.api.webhook.Store(nil); path != "" {
+		cp.api.webhook.Store(&path)
 	}
 }
 
 // Watch has somebody told of each request to the API, METHOD PATH, before it is answered:
 // the moment for something to happen meanwhile.
-func (f *Fleet) Watch(told func(request string)) { f.api.watcher.Store(&told) }
+func (cp *controlPlane) Watch(told func(request string)) { cp.api.watcher.Store(&told) }
 
 // Mend has nothing go wrong any more, on hosts and with the API.
-func (f *Fleet) Mend() {
-	for _, h := range f.Hosts {
+func (ms *machines) Mend() {
+	for _, h := range ms.Hosts {
 		h.Machine.Mend()
 	}
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	f.api.fault = hosttest.Fault{}
+	ms.api.mu.Lock()
+	defer ms.api.mu.Unlock()
+	ms.api.fault = hosttest.Fault{}
 }
 
 // due is what goes wrong with a request, if it is one to change something.
@@ -159,15 +159,15 @@ func (a *api) strike(fault hosttest.Fault, w http.ResponseWriter, r *http.Reques
 }
 
 // RefuseAPI has a master's API server refuse connections, though its unit runs.
-func (f *Fleet) RefuseAPI(master string) {
-	h := f.Host(master)
+func (ms *machines) RefuseAPI(master string) {
+	h := ms.Host(master)
 	h.serves.Store(false)
-	f.api.forget(h.Address)
+	ms.api.forget(h.Address)
 }
 
 // StopAPI has a host's API server answer no more. What was asked there is cut off.
-func (f *Fleet) StopAPI(name string) {
-	h := f.Host(name)
+func (ms *machines) StopAPI(name string) {
+	h := ms.Host(name)
 	h.serves.Store(false)
-	go f.api.forget(h.Address)
+	go ms.api.forget(h.Address)
 }

@@ -41,8 +41,7 @@ type Config struct {
 type Fleet struct {
 	Dir  string // with the inventory
 	Home string // of the operator
-	// Hosts are in the inventory's order, masters first.
-	Hosts   []*Host
+	machines
 	BigIPs  []*BigIP
 	KeyFile string // that lets root in
 	// Settings are more of the inventory, and Artifacts attributes of that block, which
@@ -56,23 +55,34 @@ type Fleet struct {
 	key    ssh.PublicKey
 	known  []byte
 	mirror string
-	api    *api
-	etcds  *etcds
 	// dropped are hosts that the inventory does not name any more.
 	dropped []string
 	ways    []string // of ssh_config, to machines that the inventory does not have
-	muted   atomic.Pointer[func()]
 
+}
+
+// machines are the simulated hosts and the control plane that runs on them.
+type machines struct {
+	// Hosts are in the inventory's order, masters first.
+	Hosts []*Host
+	controlPlane
+	muted      atomic.Pointer[func()]
 	mu         sync.Mutex
 	byName     map[string]*Host
 	supplanted []*Host // that run on, and another machine has the name of
+}
+
+// controlPlane is the simulated Kubernetes API and etcd cluster.
+type controlPlane struct {
+	api   *api
+	etcds *etcds
 }
 
 // New makes a fleet of bare hosts, with the digests locked of what they are to
 // install. binary is the drover to do that with.
 func New(tb testing.TB, binary string, conf Config) *Fleet {
 	tb.Helper()
-	f := &Fleet{Dir: tb.TempDir(), Home: tb.TempDir(), tb: tb, conf: conf, byName: map[string]*Host{}}
+	f := &Fleet{Dir: tb.TempDir(), Home: tb.TempDir(), tb: tb, conf: conf, machines: machines{byName: map[string]*Host{}}}
 	f.api, f.etcds = newAPI(f), &etcds{fleet: f}
 	if err := f.makeKey(); err != nil {
 		tb.Fatal(err)
@@ -168,18 +178,18 @@ func (f *Fleet) way(h *Host) {
 
 // PowerOffFormer ends a machine that another has the name of, as Supplant returned it. Its
 // Node says after a while that its kubelet is not heard of.
-func (f *Fleet) PowerOffFormer(old *Host) {
+func (cp *controlPlane) PowerOffFormer(old *Host) {
 	old.joined.Store(false)
 	old.Server.Vanish(true)
 	old.ends()
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	if o := f.api.objects[nodes]["/"+old.Name]; o != nil {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
+	if o := cp.api.objects[nodes]["/"+old.Name]; o != nil {
 		silent := maps.Clone(o)
 		status, _ := o["status"].(object)
 		silent["status"] = maps.Clone(status)
 		silent["status"].(object)["conditions"] = []any{object{"type": "Ready", "status": "Unknown"}}
-		f.api.objects[nodes]["/"+old.Name] = silent
+		cp.api.objects[nodes]["/"+old.Name] = silent
 	}
 }
 
@@ -200,10 +210,10 @@ func (f *Fleet) instead(old *Host, address string) {
 }
 
 // Host is one of them.
-func (f *Fleet) Host(name string) *Host {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.byName[name]
+func (ms *machines) Host(name string) *Host {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return ms.byName[name]
 }
 
 // Command is a drover of the operator's.
@@ -214,8 +224,8 @@ func (f *Fleet) Command(binary string, args ...string) *exec.Cmd {
 }
 
 // Forget empties every host's record of what was done there.
-func (f *Fleet) Forget() {
-	for _, h := range f.Hosts {
+func (ms *machines) Forget() {
+	for _, h := range ms.Hosts {
 		h.Machine.Forget()
 	}
 }
@@ -239,7 +249,7 @@ func each[T any](f *Fleet, of func(*Host) T) []T {
 }
 
 // Requests is how many the API has had so far.
-func (f *Fleet) Requests() int64 { return f.api.requests.Load() }
+func (cp *controlPlane) Requests() int64 { return cp.api.requests.Load() }
 
 func (f *Fleet) add(name, address string, master bool) {
 	h := newHost(f, name, address, master)

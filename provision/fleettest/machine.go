@@ -38,20 +38,26 @@ type Host struct {
 	generation int    // how many machines have had its name before
 	former     string // the UID of the Node that the one before was
 
-	fleet    *Fleet
-	etcdRuns atomic.Bool // its etcd is up
-	joined   atomic.Bool // its kubelet runs and has its certificate
-	serves   atomic.Bool // its API server runs
-	gone     atomic.Bool // another machine is in its place
-	listens  atomic.Bool // for the time of a preflight
-	dead     atomic.Bool // it had joined, and has lost its power
-	wiped    atomic.Bool // it had joined, and was reset: its Node says what it has said
+	fleet *Fleet
+	status
 
+	copies
+	puppetAgent
+	probe answer
+}
+
+// status is what a simulated host and its services are doing.
+type status struct {
+	etcdRuns  atomic.Bool  // its etcd is up
+	joined    atomic.Bool  // its kubelet runs and has its certificate
+	serves    atomic.Bool  // its API server runs
+	gone      atomic.Bool  // another machine is in its place
+	listens   atomic.Bool  // for the time of a preflight
+	dead      atomic.Bool  // it had joined, and has lost its power
+	wiped     atomic.Bool  // it had joined, and was reset: its Node says what it has said
 	complains atomic.Bool  // its kubelet says that it is not Ready
 	spoke     atomic.Int64 // how often its kubelet was started, which it then tells the API
 	late      atomic.Int32 // how often it is still found to have no routes to others' pods
-	copies    copies
-	probe     answer
 }
 
 // What every simulated machine has.
@@ -63,7 +69,7 @@ const (
 func newHost(f *Fleet, name, address string, master bool) *Host {
 	h := &Host{Name: name, Address: address, Master: master, fleet: f}
 	m := hosttest.New(f.tb, name)
-	h.Machine = m
+	h.Machine, h.puppetAgent = m, puppetAgent{host: h}
 	m.HandleScript("# drover probe", h.probed)
 	m.HandleScript("# drover survey", h.surveyed)
 	m.HandleScript("# drover measure", h.measured)

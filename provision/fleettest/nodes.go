@@ -43,11 +43,11 @@ type Pod struct {
 }
 
 // Run has pods run.
-func (f *Fleet) Run(list ...Pod) {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
+func (cp *controlPlane) Run(list ...Pod) {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
 	for _, p := range list {
-		f.api.run(p)
+		cp.api.run(p)
 	}
 }
 
@@ -88,10 +88,10 @@ func (a *api) put(k kind, key string, o object) {
 }
 
 // Budget has a PodDisruptionBudget allow so many pods of a ReplicaSet to be missing.
-func (f *Fleet) Budget(namespace, name, set string, allowed int) {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	f.api.put(budgets, namespace+"/"+name, object{"kind": "PodDisruptionBudget", "apiVersion": "policy/v1",
+func (cp *controlPlane) Budget(namespace, name, set string, allowed int) {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
+	cp.api.put(budgets, namespace+"/"+name, object{"kind": "PodDisruptionBudget", "apiVersion": "policy/v1",
 		"metadata": object{"name": name, "namespace": namespace},
 		"spec":     object{"minAvailable": 1, "selector": object{"matchLabels": object{"app": set}}},
 		"status":   object{"disruptionsAllowed": allowed, "currentHealthy": 1 + allowed, "desiredHealthy": 1, "expectedPods": 1 + allowed}})
@@ -99,32 +99,32 @@ func (f *Fleet) Budget(namespace, name, set string, allowed int) {
 
 // Peer has hosts have sessions with a BIG-IP, as drover has made them, with a password or
 // without.
-func (f *Fleet) Peer(bigip string, password bool) {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
+func (cp *controlPlane) Peer(bigip string, password bool) {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
 	name, spec := "drover-"+bigip, object{"peerIP": "10.90.9.5", "asNumber": 64512}
 	if password {
 		spec["password"] = object{"secretKeyRef": object{"name": "drover-bgp", "key": bigip}}
 	}
-	f.api.put(peers, "/"+name, object{"kind": "BGPPeer", "apiVersion": peers.groupVersion(), "spec": spec,
+	cp.api.put(peers, "/"+name, object{"kind": "BGPPeer", "apiVersion": peers.groupVersion(), "spec": spec,
 		"metadata": object{"name": name, "labels": object{"app.kubernetes.io/managed-by": "drover", "app.kubernetes.io/part-of": "calico"}}})
 }
 
 // Ask has a node's kubelet have asked for a certificate.
-func (f *Fleet) Ask(node string) {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	f.api.put(requests, "/csr-"+node, object{"kind": "CertificateSigningRequest", "apiVersion": "certificates.k8s.io/v1",
+func (cp *controlPlane) Ask(node string) {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
+	cp.api.put(requests, "/csr-"+node, object{"kind": "CertificateSigningRequest", "apiVersion": "certificates.k8s.io/v1",
 		"metadata": object{"name": "csr-" + node, "uid": "csr-" + node},
 		"spec":     object{"username": "system:node:" + node, "signerName": "kubernetes.io/kubelet-serving", "usages": []any{"server auth"}}})
 }
 
 // Pods tells on which node each pod runs.
-func (f *Fleet) Pods() map[string]string {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
+func (cp *controlPlane) Pods() map[string]string {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
 	out := map[string]string{}
-	for key, o := range f.api.objects[pods] {
+	for key, o := range cp.api.objects[pods] {
 		spec, _ := o["spec"].(object)
 		out[key], _ = spec["nodeName"].(string)
 	}
@@ -132,11 +132,11 @@ func (f *Fleet) Pods() map[string]string {
 }
 
 // Nodes are the Nodes there are, each with what keeps it out of service.
-func (f *Fleet) Nodes() map[string]string {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
+func (ms *machines) Nodes() map[string]string {
+	ms.api.mu.Lock()
+	defer ms.api.mu.Unlock()
 	out := map[string]string{}
-	for _, o := range f.api.objects[nodes] {
+	for _, o := range ms.api.objects[nodes] {
 		name, _ := metadata(o)["name"].(string)
 		spec, _ := o["spec"].(object)
 		labels, _ := metadata(o)["labels"].(object)
@@ -144,7 +144,7 @@ func (f *Fleet) Nodes() map[string]string {
 		if spec["unschedulable"] == true {
 			words = append(words, "cordoned")
 		}
-		if h := f.Host(name); labels["node.kubernetes.io/exclude-from-external-load-balancers"] != nil && (h == nil || !h.Master) {
+		if h := ms.Host(name); labels["node.kubernetes.io/exclude-from-external-load-balancers"] != nil && (h == nil || !h.Master) {
 			words = append(words, "excluded")
 		}
 		out[name] = strings.Join(words, " ")
@@ -167,27 +167,27 @@ func (f *Fleet) DropKnown(name string) {
 }
 
 // PowerOff ends a host; PowerOn brings it back with what its disk holds.
-func (f *Fleet) PowerOff(name string) {
-	h := f.Host(name)
+func (ms *machines) PowerOff(name string) {
+	h := ms.Host(name)
 	h.dead.Store(h.joined.Swap(false))
 	h.Server.Vanish(true)
 	h.ends()
 }
 
 // PowerOn is described with PowerOff. A kubelet with its certificate is there again.
-func (f *Fleet) PowerOn(name string) {
-	h := f.Host(name)
+func (ms *machines) PowerOn(name string) {
+	h := ms.Host(name)
 	h.joined.Store(h.dead.Swap(false))
 	h.Server.Vanish(false)
 	// An API server is of use only while its etcd is.
-	member := h.Master && slices.ContainsFunc(f.etcds.list(), func(m etcdMember) bool { return m.host == h })
+	member := h.Master && slices.ContainsFunc(ms.etcds.list(), func(m etcdMember) bool { return m.host == h })
 	h.etcdRuns.Store(member)
 	h.serves.Store(member)
 }
 
 // Silence ends a host's kubelet and what it ran; the host goes on.
-func (f *Fleet) Silence(name string) {
-	h := f.Host(name)
+func (ms *machines) Silence(name string) {
+	h := ms.Host(name)
 	h.dead.Store(h.joined.Swap(false))
 	h.Machine.Edit(func(s *hosttest.State) {
 		u := s.Units[manifests.KubeletUnit]
@@ -197,13 +197,13 @@ func (f *Fleet) Silence(name string) {
 }
 
 // Speak has a kubelet heard of again.
-func (f *Fleet) Speak(name string) {
-	h := f.Host(name)
+func (ms *machines) Speak(name string) {
+	h := ms.Host(name)
 	h.joined.Store(h.dead.Swap(false))
 }
 
 // Complain has a host's kubelet say that its node is not Ready.
-func (f *Fleet) Complain(name string) { f.Host(name).complains.Store(true) }
+func (ms *machines) Complain(name string) { ms.Host(name).complains.Store(true) }
 
 // life plays the look whether a node lives on a host.
 func life(s *hosttest.State, c hosttest.Call) host.Result {
@@ -377,10 +377,10 @@ func (h *Host) wipe(s *hosttest.State, bare hosttest.State) host.Result {
 }
 
 // Clear takes away whatever pods, sets and budgets Run and Budget have made.
-func (f *Fleet) Clear() {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	delete(f.api.objects, pods)
-	delete(f.api.objects, sets)
-	maps.DeleteFunc(f.api.objects[budgets], func(_ string, o object) bool { return metadata(o)["managedFields"] == nil })
+func (cp *controlPlane) Clear() {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
+	delete(cp.api.objects, pods)
+	delete(cp.api.objects, sets)
+	maps.DeleteFunc(cp.api.objects[budgets], func(_ string, o object) bool { return metadata(o)["managedFields"] == nil })
 }

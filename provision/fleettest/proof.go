@@ -20,11 +20,11 @@ var errNoAnswer = errors.New("connect: no route to host")
 
 // Mute has no pod answer any more, and tells of each time that one is asked; nil has
 // them answer again.
-func (f *Fleet) Mute(asked func()) { f.muted.Store(&asked) }
+func (ms *machines) Mute(asked func()) { ms.muted.Store(&asked) }
 
 // speechless reports whether an address is a pod's that does not answer.
-func (f *Fleet) speechless(address string) bool {
-	asked := f.muted.Load()
+func (ms *machines) speechless(address string) bool {
+	asked := ms.muted.Load()
 	if at, err := netip.ParseAddr(address); err != nil || !podNet.Contains(at) || asked == nil || *asked == nil {
 		return false
 	}
@@ -33,26 +33,26 @@ func (f *Fleet) speechless(address string) bool {
 }
 
 // Police has a policy of Calico's that is about all pods.
-func (f *Fleet) Police(name string) {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	for _, k := range f.api.kinds() {
+func (cp *controlPlane) Police(name string) {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
+	for _, k := range cp.api.kinds() {
 		if k.kind == "GlobalNetworkPolicy" {
-			f.api.put(k, "/"+name, object{"kind": k.kind, "apiVersion": k.groupVersion(), "metadata": object{"name": name}})
+			cp.api.put(k, "/"+name, object{"kind": k.kind, "apiVersion": k.groupVersion(), "metadata": object{"name": name}})
 		}
 	}
 }
 
 // Notes are the annotations of a Node.
-func (f *Fleet) Notes(name string) map[string]any {
-	f.api.mu.Lock()
-	defer f.api.mu.Unlock()
-	notes, _ := metadata(f.api.objects[nodes]["/"+name])["annotations"].(object)
+func (cp *controlPlane) Notes(name string) map[string]any {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
+	notes, _ := metadata(cp.api.objects[nodes]["/"+name])["annotations"].(object)
 	return notes
 }
 
 // Late has a host be found that often without routes to the pods on the others.
-func (f *Fleet) Late(name string, often int) { f.Host(name).late.Store(int32(often)) }
+func (ms *machines) Late(name string, often int) { ms.Host(name).late.Store(int32(often)) }
 
 // routes are a host's ways to the pods on the others. While it has none, nobody must be
 // led there.

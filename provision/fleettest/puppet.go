@@ -22,38 +22,41 @@ const (
 	puppetTimer   = "drover-puppet-"
 )
 
+// puppetAgent simulates the Puppet agent of a host.
+type puppetAgent struct{ host *Host }
+
 // InstallPuppet gives the host an agent, whose catalog has these resources, as JSON.
-func (h *Host) InstallPuppet(resources ...string) {
-	h.edit(func(s *hosttest.State) error {
+func (a *puppetAgent) InstallPuppet(resources ...string) {
+	a.edit(func(s *hosttest.State) error {
 		if err := s.Put(puppetProgram, "#!ruby", 0o755, "root:root"); err != nil {
 			return err
 		}
-		return s.Put(h.puppetCatalog(), `{"resources":[`+strings.Join(resources, ",")+`]}`, 0o640, "root:root")
+		return s.Put(a.puppetCatalog(), `{"resources":[`+strings.Join(resources, ",")+`]}`, 0o640, "root:root")
 	})
 }
 
-func (h *Host) puppetCatalog() string {
-	return puppetDir + "/client_data/catalog/" + h.Name + ".example.net.json"
+func (a *puppetAgent) puppetCatalog() string {
+	return puppetDir + "/client_data/catalog/" + a.host.Name + ".example.net.json"
 }
 
-func (h *Host) edit(change func(*hosttest.State) error) {
-	h.fleet.tb.Helper()
+func (a *puppetAgent) edit(change func(*hosttest.State) error) {
+	a.host.fleet.tb.Helper()
 	var err error
-	h.Machine.Edit(func(s *hosttest.State) { err = change(s) })
+	a.host.Machine.Edit(func(s *hosttest.State) { err = change(s) })
 	if err != nil {
-		h.fleet.tb.Fatal(err)
+		a.host.fleet.tb.Fatal(err)
 	}
 }
 
 // DisableAgent disables it for a reason, and EnableAgent enables it, as an operator does:
 // the reason that is there is kept.
-func (h *Host) DisableAgent(reason string) {
-	h.edit(func(s *hosttest.State) error { return disableAgent(s, reason) })
+func (a *puppetAgent) DisableAgent(reason string) {
+	a.edit(func(s *hosttest.State) error { return disableAgent(s, reason) })
 }
 
 // EnableAgent is described with DisableAgent.
-func (h *Host) EnableAgent() {
-	h.edit(func(s *hosttest.State) error { delete(s.Files, puppetLock); return nil })
+func (a *puppetAgent) EnableAgent() {
+	a.edit(func(s *hosttest.State) error { delete(s.Files, puppetLock); return nil })
 }
 
 func disableAgent(s *hosttest.State, reason string) error {
@@ -68,7 +71,7 @@ func disableAgent(s *hosttest.State, reason string) error {
 }
 
 // AgentDisabled is why the agent is disabled, "" when it is not.
-func (h *Host) AgentDisabled() string { return agentDisabled(h.Machine.State()) }
+func (a *puppetAgent) AgentDisabled() string { return agentDisabled(a.host.Machine.State()) }
 
 func agentDisabled(s hosttest.State) string {
 	var content struct {
@@ -79,8 +82,8 @@ func agentDisabled(s hosttest.State) string {
 }
 
 // BeginAgent has a run of the agent begin, if it may; EndAgent has it end.
-func (h *Host) BeginAgent() (begun bool) {
-	h.edit(func(s *hosttest.State) error {
+func (a *puppetAgent) BeginAgent() (begun bool) {
+	a.edit(func(s *hosttest.State) error {
 		if _, disabled := s.Files[puppetLock]; disabled {
 			return nil
 		}
@@ -91,13 +94,13 @@ func (h *Host) BeginAgent() (begun bool) {
 }
 
 // EndAgent is described with BeginAgent.
-func (h *Host) EndAgent() {
-	h.edit(func(s *hosttest.State) error { delete(s.Files, puppetRuns); return nil })
+func (a *puppetAgent) EndAgent() {
+	a.edit(func(s *hosttest.State) error { delete(s.Files, puppetRuns); return nil })
 }
 
 // PuppetTimers are the timers that would enable the agent.
-func (h *Host) PuppetTimers() (names []string) {
-	for name := range h.Machine.State().Units {
+func (a *puppetAgent) PuppetTimers() (names []string) {
+	for name := range a.host.Machine.State().Units {
 		if strings.HasPrefix(name, puppetTimer) {
 			names = append(names, name)
 		}
@@ -126,7 +129,7 @@ func agentState(s *hosttest.State, out *strings.Builder) {
 }
 
 // puppetLooked plays a look at the agent.
-func (h *Host) puppetLooked(s *hosttest.State, c hosttest.Call) host.Result {
+func (a *puppetAgent) puppetLooked(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	if variable(script, "puppet") != puppetProgram {
 		return notPlayed(c)
@@ -134,10 +137,10 @@ func (h *Host) puppetLooked(s *hosttest.State, c hosttest.Call) host.Result {
 	var out strings.Builder
 	out.WriteString("\n@@drover-puppet@@ agent\n")
 	if variable(script, "lock") == "" {
-		fmt.Fprintf(&out, "setting agent_catalog_run_lockfile = %s\nsetting agent_disabled_lockfile = %s\nsetting certname = %s.example.net\n", puppetRuns, puppetLock, h.Name)
+		fmt.Fprintf(&out, "setting agent_catalog_run_lockfile = %s\nsetting agent_disabled_lockfile = %s\nsetting certname = %s.example.net\n", puppetRuns, puppetLock, a.host.Name)
 	}
 	agentState(s, &out)
-	if f, there := s.Files[h.puppetCatalog()]; there && variable(script, "managed") != "" {
+	if f, there := s.Files[a.puppetCatalog()]; there && variable(script, "managed") != "" {
 		fmt.Fprintf(&out, "catalog plain 0 %s\n", base64.StdEncoding.EncodeToString([]byte(f.Content)))
 	}
 	out.WriteString("@@drover-puppet@@ end\n")
@@ -145,7 +148,7 @@ func (h *Host) puppetLooked(s *hosttest.State, c hosttest.Call) host.Result {
 }
 
 // puppetHeld plays the script that disables the agent.
-func (h *Host) puppetHeld(s *hosttest.State, c hosttest.Call) host.Result {
+func (a *puppetAgent) puppetHeld(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	run, message := variable(script, "run"), variable(script, "message")
 	if !strings.HasSuffix(script, "}\ndrover\n") || run == "" || variable(script, "disabled") != puppetLock || variable(script, "note") != puppetNote {

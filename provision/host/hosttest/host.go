@@ -108,7 +108,7 @@ func (h *Host) Probe(ctx context.Context, c host.Cmd) (host.Result, error) {
 // Run runs a command; an exit code other than 0 is a *host.ExitError.
 func (h *Host) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
 	res, err := h.operate(ctx, c, Op{Kind: OpRun, Argv: c.Argv})
-	return res, h.exitError(c, res, err)
+	return res, exitError(h.name, c, res, err)
 }
 
 // WriteFile replaces a file.
@@ -121,7 +121,7 @@ func (h *Host) Upload(ctx context.Context, name string, content host.Content, me
 	argv := append(fileArgv("drover-upload", name, meta, content.Size), content.SHA256)
 	c := host.Cmd{Argv: argv, Stdin: io.NewSectionReader(content, 0, content.Size)}
 	res, err := h.operate(ctx, c, Op{Kind: OpWrite, Argv: c.Argv, Path: name})
-	return h.exitError(c, res, err)
+	return exitError(h.name, c, res, err)
 }
 
 func fileArgv(command, name string, meta host.FileMeta, size int64) []string {
@@ -146,14 +146,14 @@ func (h *Host) WriteFiles(ctx context.Context, files []host.File) error {
 	}
 	op.Argv, c.Stdin = c.Argv, io.MultiReader(contents...)
 	res, err := h.operate(ctx, c, op)
-	return h.exitError(c, res, err)
+	return exitError(h.name, c, res, err)
 }
 
-func (h *Host) exitError(c host.Cmd, res host.Result, err error) error {
+func exitError(name string, c host.Cmd, res host.Result, err error) error {
 	if err != nil || res.Exit == 0 {
 		return err
 	}
-	return &host.ExitError{Host: h.name, Cmd: c.String(), Exit: res.Exit, Stderr: c.Redact(string(res.Stderr))}
+	return &host.ExitError{Host: name, Cmd: c.String(), Exit: res.Exit, Stderr: c.Redact(string(res.Stderr))}
 }
 
 // operate is one operation called directly, with the faults that are due.

@@ -71,25 +71,35 @@ type Server struct {
 	host *Host
 	conf Config
 
-	mu    sync.Mutex
-	conns map[*slowConn]bool
-	count int
-	busy  int            // connections and sessions that are being served
-	idle  *sync.Cond     // told when one of them ends
+	mu sync.Mutex
+	activity
 	begun map[string]int // marker of a command → its number
 	tries []string
-	pace  time.Duration
+	outage
+	turns atomic.Int64
+}
+
+// activity tracks the connections of a server. Server.mu guards it.
+type activity struct {
+	conns map[*slowConn]bool
+	count int
+	busy  int        // connections and sessions that are being served
+	idle  *sync.Cond // told when one of them ends
+}
+
+// outage is how a test has degraded a server. Server.mu guards it.
+type outage struct {
+	pace time.Duration
 	// vanished is a machine that is not there.
 	vanished bool
 	refuses  int    // connections that are yet to be refused
 	refusal  string // what is said then
-	turns    atomic.Int64
 }
 
 // Serve puts a machine behind a real SSH server until the test ends.
 func Serve(tb testing.TB, h *Host, conf Config) *Server {
 	tb.Helper()
-	s := &Server{tb: tb, host: h, conf: conf, conns: map[*slowConn]bool{}, begun: map[string]int{}}
+	s := &Server{tb: tb, host: h, conf: conf, activity: activity{conns: map[*slowConn]bool{}}, begun: map[string]int{}}
 	s.idle = sync.NewCond(&s.mu)
 	if err := s.prepare(); err != nil {
 		tb.Fatalf("hosttest: %v", err)

@@ -52,11 +52,11 @@ func (l Labs) Down(ctx context.Context, name string) error {
 		_ = os.Remove("/run/systemd/nspawn") // empty, and remade by the next nspawn
 	}
 	l.say("lab %q: gone", name)
-	return l.gone(ctx, tree, name)
+	return gone(ctx, tree, name)
 }
 
 // gone looks again: nothing is reported removed unseen.
-func (l Labs) gone(ctx context.Context, tree cgroup.Tree, name string) error {
+func gone(ctx context.Context, tree cgroup.Tree, name string) error {
 	left, err := network.Namespaces(name)
 	if err != nil {
 		return err

@@ -111,7 +111,7 @@ func (l Labs) imagesCached(lab topology.Lab) (bool, error) {
 
 // startMirror has the mirror serve what was made; one that does so already is
 // left alone.
-func (l Labs) startMirror(ctx context.Context, h handle, m made) error {
+func startMirror(ctx context.Context, h handle, m made) error {
 	content, err := json.Marshal(offer{Set: m.set, Apt: m.images[image.Host].Apt})
 	if err != nil {
 		return fmt.Errorf("mirror: %w", err)

@@ -68,7 +68,7 @@ func (l Labs) Up(ctx context.Context, o UpOptions) error {
 	if err != nil {
 		return err
 	}
-	if err := l.build(ctx, h, made); err != nil {
+	if err := build(ctx, h, made); err != nil {
 		return err
 	}
 	l.say("lab %q: %d machines ready in %s", h.lab.Name, len(h.lab.Machines), time.Since(start).Round(100*time.Millisecond))
@@ -204,7 +204,7 @@ func (l Labs) image(ctx context.Context, kind image.Kind) (image.Image, error) {
 
 // build brings the lab up from what was made: network, disks, access, mirror,
 // machines. Each step leaves alone what is already as it should be.
-func (l Labs) build(ctx context.Context, h handle, m made) error {
+func build(ctx context.Context, h handle, m made) error {
 	if err := os.MkdirAll(h.dir.Path("machines"), 0o755); err != nil {
 		return err
 	}
@@ -225,7 +225,7 @@ func (l Labs) build(ctx context.Context, h handle, m made) error {
 	if err := network.Ensure(ctx, h.lab); err != nil {
 		return err
 	}
-	if err := l.startMirror(ctx, h, m); err != nil {
+	if err := startMirror(ctx, h, m); err != nil {
 		return err
 	}
 	return each(h.lab.Machines, func(mc topology.Machine) error {

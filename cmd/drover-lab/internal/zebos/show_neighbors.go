@@ -8,18 +8,15 @@ import (
 
 // neighbor is one of FRR's "show ip bgp neighbors json".
 type neighbor struct {
-	RemoteAS     uint32 `json:"remoteAs"`
-	LocalAS      uint32 `json:"localAs"`
-	Internal     bool   `json:"nbrInternalLink"`
-	Description  string `json:"nbrDesc"`
-	PeerGroup    string `json:"peerGroup"`
-	AdminDown    bool   `json:"adminShutDown"`
-	RouterID     string `json:"remoteRouterId"`
-	State        string `json:"bgpState"`
-	Up           string `json:"bgpTimerUpString"`
-	LastReadMsec int64  `json:"bgpTimerLastRead"`
-	HoldMsec     int64  `json:"bgpTimerHoldTimeMsecs"`
-	KeepMsec     int64  `json:"bgpTimerKeepAliveIntervalMsecs"`
+	RemoteAS    uint32 `json:"remoteAs"`
+	LocalAS     uint32 `json:"localAs"`
+	Internal    bool   `json:"nbrInternalLink"`
+	Description string `json:"nbrDesc"`
+	PeerGroup   string `json:"peerGroup"`
+	AdminDown   bool   `json:"adminShutDown"`
+	RouterID    string `json:"remoteRouterId"`
+	State       string `json:"bgpState"`
+	neighborTimers
 	Capabilities struct {
 		FourByteAS   string                     `json:"4byteAs"`
 		RouteRefresh string                     `json:"routeRefresh"`
@@ -37,8 +34,7 @@ type neighbor struct {
 		DepthInq    int `json:"depthInq"`
 		DepthOutq   int `json:"depthOutq"`
 	} `json:"messageStats"`
-	AdvertiseMsec int64 `json:"minBtwnAdvertisementRunsTimerMsecs"`
-	Families      map[string]struct {
+	Families map[string]struct {
 		Group    string `json:"peerGroupMember"`
 		Soft     bool   `json:"inboundSoftConfigPermit"`
 		Self     bool   `json:"routerAlwaysNextHop"`
@@ -46,6 +42,20 @@ type neighbor struct {
 		Sent     int    `json:"sentPrefixCounter"`
 		Max      int64  `json:"prefixAllowedMax"`
 	} `json:"addressFamilyInfo"`
+	neighborTCP
+}
+
+// neighborTimers are the timers of a BGP session.
+type neighborTimers struct {
+	Up            string `json:"bgpTimerUpString"`
+	LastReadMsec  int64  `json:"bgpTimerLastRead"`
+	HoldMsec      int64  `json:"bgpTimerHoldTimeMsecs"`
+	KeepMsec      int64  `json:"bgpTimerKeepAliveIntervalMsecs"`
+	AdvertiseMsec int64  `json:"minBtwnAdvertisementRunsTimerMsecs"`
+}
+
+// neighborTCP is the TCP connection to a neighbor, and its history.
+type neighborTCP struct {
 	Established int    `json:"connectionsEstablished"`
 	Dropped     int    `json:"connectionsDropped"`
 	ResetMsec   int64  `json:"lastResetTimerMsecs"`
