@@ -143,11 +143,11 @@ type Image struct {
 	Dir    string `json:"dir"` // in drover-lab's cache
 }
 
-// Components asks what the lab's mirror and registry serve.
-func (l Lab) Components(t testing.TB) Components {
+// Components lists the named sets or, without names, what the lab's mirror and registry serve.
+func (l Lab) Components(t testing.TB, sets ...string) Components {
 	t.Helper()
 	var c Components
-	if err := json.Unmarshal([]byte(l.Must(t, "components", "list", "-o", "json")), &c); err != nil {
+	if err := json.Unmarshal([]byte(l.Must(t, append([]string{"components", "list", "-o", "json"}, sets...)...)), &c); err != nil {
 		t.Fatal(err)
 	}
 	return c

@@ -26,7 +26,7 @@ func TestThreeMastersTwoNodes(t *testing.T) {
 		{"apply again", c.applyAgain},
 		{"fragments that are missing", c.fragmentsKept},
 		{"a flag of the API servers", func(t *testing.T) { labkit.InTurn(t, 0, 4); c.apiServersRestartUnseen(t) }},
-		{"an upgrade", func(t *testing.T) { labkit.InTurn(t, 2, 4); c.upgrades(t) }},
+		{"an upgrade", func(t *testing.T) { labkit.InTurn(t, 2, 4); c.upgrades(t, nil) }},
 		{"a master that goes off", func(t *testing.T) { labkit.InTurn(t, 2, 4); c.masterOff(t) }},
 		{"two masters that go off", func(t *testing.T) { labkit.InTurn(t, 0, 4); c.quorumLost(t) }},
 	}

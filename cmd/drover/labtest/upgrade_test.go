@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -19,13 +20,33 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 )
 
-// newer are the versions of an upgrade, by those that the lab serves. They are the same programs, which tell
-// another version.
+// The upgrade of TestThreeMastersTwoNodes, but to releases that are compiled from their own source.
+func TestUpgradeToNextPatchRelease(t *testing.T) {
+	if !labkit.Soak() {
+		t.Skip("it compiles a second Kubernetes: make soak PART=upgrade")
+	}
+	suite.Need(t)
+	sets := []string{"next-etcd", "next-kubernetes"}
+	threeLab.Must(t, append([]string{"components", "build"}, sets...)...)
+	compiled := map[string]string{}
+	for _, a := range threeLab.Components(t, sets...).Artifacts() {
+		compiled["/"+a.Path] = a.File
+	}
+	c := begin(t, threeLab, shape{Masters: 3, Nodes: 2, Routers: 2})
+	c.bootstrap(t)
+	c.works(t)
+	c.upgrades(t, compiled)
+}
+
+// newer maps the versions that the lab serves to those after the upgrade.
 var newer = strings.NewReplacer("1.37.2", "1.37.3", "3.6.16", "3.6.17")
 
 // releases is a mirror that has the newer versions besides those of the lab.
 type releases struct {
 	net string // of the lab
+	// compiled holds the files of the newer releases by URL path. If it is nil, the lab's own
+	// releases are served with another version string.
+	compiled map[string]string
 
 	mu     sync.Mutex
 	files  map[string][]byte
@@ -33,9 +54,9 @@ type releases struct {
 }
 
 // serveNewer makes a mirror of newer releases that the lab's machines can reach, and has the inventory use it.
-func (c *cluster) serveNewer(t *testing.T, s *shape) *releases {
+func (c *cluster) serveNewer(t *testing.T, s *shape, compiled map[string]string) *releases {
 	t.Helper()
-	r := &releases{net: c.Net, files: map[string][]byte{}}
+	r := &releases{net: c.Net, compiled: compiled, files: map[string][]byte{}}
 	mirror := httptest.NewUnstartedServer(r)
 	l, err := net.Listen("tcp", c.Net+".253:0") // this machine, as the lab's see it
 	if err != nil {
@@ -58,7 +79,7 @@ func (r *releases) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	_, _ = w.Write(content)
 }
 
-// file returns a release: of a newer version it is that of the lab, changed.
+// file returns the content of a release file.
 func (r *releases) file(name string) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -69,6 +90,13 @@ func (r *releases) file(name string) ([]byte, error) {
 		return content, nil
 	}
 	older := strings.NewReplacer("1.37.3", "1.37.2", "3.6.17", "3.6.16").Replace(name)
+	if older != name && r.compiled != nil {
+		file, ok := r.compiled[name]
+		if !ok {
+			return nil, errors.New("not in the compiled sets")
+		}
+		return os.ReadFile(file)
+	}
 	resp, err := http.Get("http://" + r.net + ".252" + older)
 	if err != nil {
 		return nil, err
@@ -137,7 +165,7 @@ func renamed(name string, content []byte) ([]byte, error) {
 // upgrades: a patch release of Kubernetes and etcd comes under load. A kubelet that does not start is switched
 // back before any other host is touched; then the same command, with a release that does, ends the upgrade.
 // Clients behind the routers are answered all the time, no write is lost, and no pod restarts.
-func (c *cluster) upgrades(t *testing.T) {
+func (c *cluster) upgrades(t *testing.T, compiled map[string]string) {
 	c.deploy(t, 4, 2)
 	pods := func() string {
 		return c.kubectl(t, "get", "pods", "-A", "--sort-by=.metadata.uid", "-o",
@@ -147,7 +175,7 @@ func (c *cluster) upgrades(t *testing.T) {
 		return strings.TrimSpace(c.kubectl(t, "get", "nodes", "-o", `jsonpath={range .items[*]}{.status.nodeInfo.kubeletVersion} {end}`))
 	}
 	s := c.shape
-	mirror := c.serveNewer(t, &s)
+	mirror := c.serveNewer(t, &s, compiled)
 	s.Kubernetes, s.Etcd = "1.37.3", "3.6.17"
 	c.set(t, s)
 	mirror.broken = true

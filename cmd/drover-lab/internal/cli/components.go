@@ -28,7 +28,8 @@ func (a *app) componentsBuild() *cobra.Command {
 		Short: "Build components from their pinned sources into the cache",
 		Long: `build compiles Kubernetes, etcd, containerd, runc, the CNI plugins, CoreDNS and
 Calico from pinned tool modules, and assembles the images, into the cache. What
-the cache has already is not built again.`,
+the cache has already is not built again. The sets next-kubernetes and next-etcd,
+the next patch releases, are built only when they are named.`,
 		RunE: func(c *cobra.Command, given []string) error {
 			labs := a.labs()
 			o := components.Options{Only: given, Progress: labs.Told}
@@ -64,11 +65,10 @@ func mirrorFlags(c *cobra.Command, mirror, registry *string, when string) {
 func (a *app) componentsList() *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use:   "list",
+		Use:   "list [SET…]",
 		Short: "List components, their versions, and whether the cache has them",
-		Args:  args(cobra.NoArgs),
-		RunE: func(c *cobra.Command, _ []string) error {
-			sets, err := components.List(c.Context(), components.Cache{Dir: a.cacheDir})
+		RunE: func(c *cobra.Command, given []string) error {
+			sets, err := components.List(c.Context(), components.Cache{Dir: a.cacheDir}, given...)
 			if err != nil {
 				return err
 			}

@@ -100,7 +100,7 @@ func (b builder) choose(all []planned) ([]planned, error) {
 	required := map[string]bool{}
 	for i := len(all) - 1; i >= 0; i-- {
 		p := &all[i]
-		p.wanted = len(b.options.Only) == 0 || wanted[p.recipe.name]
+		p.wanted = len(b.options.Only) == 0 && !p.recipe.optional || wanted[p.recipe.name]
 		delete(wanted, p.recipe.name)
 		required[p.recipe.name] = required[p.recipe.name] || p.wanted
 		if required[p.recipe.name] && p.record == nil && b.options.Download == nil {

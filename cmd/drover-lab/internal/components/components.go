@@ -34,7 +34,7 @@ type Image struct {
 
 // Options say what to build and how.
 type Options struct {
-	// Only names the sets wanted; empty means all. What they need is built too.
+	// Only names the sets wanted; empty means all that a lab needs. Their dependencies are built too.
 	Only []string
 	// Progress is told what happens, from one goroutine; nil discards it.
 	Progress func(Event)
@@ -122,13 +122,13 @@ func Build(ctx context.Context, cache Cache, o Options) (Set, error) {
 	return b.build(ctx)
 }
 
-// List is the state of every set, in the order they are built.
-func List(ctx context.Context, cache Cache) ([]Status, error) {
+// List returns the state of the sets that only selects (see Options.Only), in build order.
+func List(ctx context.Context, cache Cache, only ...string) ([]Status, error) {
 	all, err := recipes(lab.Components)
 	if err != nil {
 		return nil, err
 	}
-	b := builder{cache: cache, recipes: all}
+	b := builder{cache: cache, recipes: all, options: Options{Only: only}}
 	return b.list(ctx)
 }
 

@@ -22,6 +22,8 @@ type recipe struct {
 	// revision is raised when pack or keep change in a way that changes the result:
 	// nothing else in the key would tell.
 	revision int
+	// optional sets are built and listed only when they are asked for by name.
+	optional bool
 	module   *module
 	builds   []gotool.Build
 	needs    []string // sets whose files this one is made from

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"golang.org/x/mod/semver"
+
 	"github.com/droverctl/drover/examples/lab"
 )
 
@@ -144,6 +146,32 @@ func TestSecondKubernetes(t *testing.T) {
 	files["components/kubernetes-1.36.mod"].Data = []byte("module x\n")
 	if _, err := recipes(files); err == nil || !strings.Contains(err.Error(), "does not require k8s.io/kubernetes") {
 		t.Errorf("a module without Kubernetes: %v", err)
+	}
+}
+
+// The next patch releases take long to compile, so no lab may depend on them.
+func TestNextPatchOnlyByName(t *testing.T) {
+	cache := Cache{Dir: t.TempDir()}
+	usual, err := List(t.Context(), cache)
+	if err != nil {
+		t.Fatal(err)
+	}
+	versions := map[string]string{}
+	for _, s := range usual {
+		versions[s.Set] = "v" + s.Version
+		if strings.HasPrefix(s.Set, nextPatch) {
+			t.Errorf("%s is selected by default", s.Set)
+		}
+	}
+	next, err := List(t.Context(), cache, "next-etcd", "next-kubernetes")
+	if err != nil || len(next) != 2 {
+		t.Fatalf("%+v, %v", next, err)
+	}
+	for _, s := range next {
+		from, to := versions[strings.TrimPrefix(s.Set, nextPatch)], "v"+s.Version
+		if semver.MajorMinor(from) != semver.MajorMinor(to) || semver.Compare(from, to) >= 0 {
+			t.Errorf("%s: %s is not a later patch release of %s", s.Set, to, from)
+		}
 	}
 }
 

@@ -18,11 +18,20 @@ const (
 // stripped drops symbols and debug information, a third of a program's size.
 const stripped = "-s -w"
 
+// nextPatch is the prefix of the sets that hold the next patch release of another set. Only
+// the soak test of upgrades uses them.
+const nextPatch = "next-"
+
+// named binds a recipe that exists in several versions to the module of one of them.
+func named(name string, set func(fs.FS, string) (recipe, error)) func(fs.FS) (recipe, error) {
+	return func(files fs.FS) (recipe, error) { return set(files, name) }
+}
+
 // recipes are all sets. Small ones come first: what is wrong with a machine
 // shows in the first minute, not in the tenth.
 func recipes(files fs.FS) ([]recipe, error) {
 	makers := []func(fs.FS) (recipe, error){
-		pauseSet, runcSet, cniSet, etcdSet, containerdSet, corednsSet, calicoSet,
+		pauseSet, runcSet, cniSet, named("etcd", etcdSet), containerdSet, corednsSet, calicoSet,
 	}
 	kubernetes, err := fs.Glob(files, "components/kubernetes*.mod")
 	if err != nil {
@@ -30,14 +39,16 @@ func recipes(files fs.FS) ([]recipe, error) {
 	}
 	for _, file := range kubernetes { // another version is one more module
 		name := strings.TrimSuffix(path.Base(file), ".mod")
-		makers = append(makers, func(files fs.FS) (recipe, error) { return kubernetesSet(files, name) })
+		makers = append(makers, named(name, kubernetesSet))
 	}
+	makers = append(makers, named(nextPatch+"etcd", etcdSet), named(nextPatch+"kubernetes", kubernetesSet))
 	var all []recipe
 	for _, make := range makers {
 		r, err := make(files)
 		if err != nil {
 			return nil, err
 		}
+		r.optional = strings.HasPrefix(r.name, nextPatch)
 		all = append(all, r)
 	}
 	images, err := imageSets(all)
@@ -120,8 +131,8 @@ func cniSet(files fs.FS) (recipe, error) {
 	return r, nil
 }
 
-func etcdSet(files fs.FS) (recipe, error) {
-	r, err := moduleSet(files, "etcd", "go.etcd.io/etcd/server/v3", gotool.Build{LDFlags: stripped})
+func etcdSet(files fs.FS, name string) (recipe, error) {
+	r, err := moduleSet(files, name, "go.etcd.io/etcd/server/v3", gotool.Build{LDFlags: stripped})
 	if err != nil {
 		return recipe{}, err
 	}

@@ -49,6 +49,9 @@ func (d Download) reachable(ctx context.Context, all []recipe) error {
 	source := fetch.Source{Mirror: d.Mirror, Client: d.Client}
 	asked := map[string]bool{}
 	for _, r := range all {
+		if r.optional {
+			continue
+		}
 		for _, file := range r.releases {
 			host, _, _ := strings.Cut(file.Path, "/")
 			if asked[host] {
