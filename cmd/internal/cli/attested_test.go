@@ -77,7 +77,7 @@ puppetdb {
 		"known as well":       {nodes(), puppetdbtest.Trouble{}, string(known), 0, nil},
 		"one differs":         {differs, puppetdbtest.Trouble{}, "", 77, []string{"kube-node-1: its host key DIFFERS from PuppetDB's ssh fact of kube-node-1.example.net, of 1m"}},
 		"known, and differs":  {differs, puppetdbtest.Trouble{}, string(known), 77, []string{"kube-node-1: its host key DIFFERS"}},
-		"one is old":          {old, puppetdbtest.Trouble{}, "", 77, []string{"kube-node-1: its host key is not known", "is 3h0m", "believed for 2h0m0s (puppetdb.max_age)"}},
+		"one is old":          {old, puppetdbtest.Trouble{}, "", 77, []string{"kube-node-1: its host key is not known", "is 3h0m", "the maximum age is 2h0m0s (puppetdb.max_age)"}},
 		"old, but known":      {old, puppetdbtest.Trouble{}, string(known), 0, nil},
 		"one is deactivated":  {off, puppetdbtest.Trouble{}, "", 77, []string{"PuppetDB knows no active host kube-node-1.example.net with facts"}},
 		"it is down":          {nodes(), puppetdbtest.Trouble{Status: 503}, "", 77, []string{"warning: PuppetDB could not be asked for SSH host keys", "503 Service Unavailable", "kube-node-2: its host key is not known", "; PuppetDB could not be asked for it"}},

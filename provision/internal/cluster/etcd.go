@@ -26,7 +26,7 @@ func (a *Client) EtcdHealthy(ctx context.Context, but ...string) error {
 	}
 	asked := slices.DeleteFunc(slices.Clone(a.Masters), func(m Master) bool { return slices.Contains(but, m.Name) })
 	if len(asked) == 0 {
-		return errors.New("no master was reached whose etcd could tell")
+		return errors.New("cannot check etcd: no suitable master is connected")
 	}
 	errs := make([]error, len(asked))
 	var wg sync.WaitGroup

@@ -134,7 +134,7 @@ func (b *builder) membership(h inventory.Host) resource.Step {
 			if have.Cluster != want.Cluster || have.UID != want.UID {
 				state["cluster"] = "another"
 			}
-			if !have.Tells(want) {
+			if !have.Matches(want) {
 				state["settings"] = "incomplete"
 			}
 			return state, nil

@@ -68,8 +68,8 @@ func (r *run) writeAll(due []*pendingWrite) {
 		scope = scope.And(w.res.Scope())
 	}
 	name := due[0].node.change.ID.Host()
-	glance := r.inlineProbe(name, scope)
-	err := r.send(due, glance)
+	probe := r.inlineProbe(name, scope)
+	err := r.send(due, probe)
 	var refused *host.ExitError
 	if errors.As(err, &refused) && len(due) > 1 {
 		for _, w := range due {
@@ -83,8 +83,8 @@ func (r *run) writeAll(due []*pendingWrite) {
 		}
 		return
 	}
-	snap, seeing := probeOutput(name, glance)
-	if !seeing {
+	snap, probed := probeOutput(name, probe)
+	if !probed {
 		snap, err = r.Look(r.work, name, scope)
 	}
 	seen := resource.Observation{Cluster: r.Env.Cluster, Hosts: map[string]facts.Snapshot{name: snap}}
@@ -98,7 +98,7 @@ func (r *run) writeAll(due []*pendingWrite) {
 	}
 }
 
-func (r *run) send(due []*pendingWrite, glance *resource.InlineProbe) error {
+func (r *run) send(due []*pendingWrite, probe *resource.InlineProbe) error {
 	var files []host.File
 	for _, w := range due {
 		files = append(files, w.files...)
@@ -108,5 +108,5 @@ func (r *run) send(due []*pendingWrite, glance *resource.InlineProbe) error {
 	if err != nil {
 		return err
 	}
-	return resource.Env{InlineProbe: glance}.WriteLast(r.work, h, files...)
+	return resource.Env{InlineProbe: probe}.WriteLast(r.work, h, files...)
 }

@@ -12,8 +12,8 @@ func (r *run) disrupts(c plan.Change) bool {
 	if c.Action == plan.Create || c.Action == plan.Look {
 		return false
 	}
-	guarded, ok := r.Resources[c.ID].(resource.Disruptable)
-	return !ok || !guarded.OutOfService(c.Before)
+	disruptable, ok := r.Resources[c.ID].(resource.Disruptable)
+	return !ok || !disruptable.OutOfService(c.Before)
 }
 
 // checkDisruption returns an error if the change would disrupt a service that must not be disrupted now.
@@ -27,8 +27,8 @@ func (r *run) checkDisruption(c plan.Change) error {
 		err = r.haltedSerials[c.Serial]
 		r.mu.Unlock()
 	}
-	if guarded, ok := r.Resources[c.ID].(resource.Disruptable); ok && err == nil {
-		err = guarded.CanDisrupt(r.ctx, r.Env)
+	if disruptable, ok := r.Resources[c.ID].(resource.Disruptable); ok && err == nil {
+		err = disruptable.CanDisrupt(r.ctx, r.Env)
 	}
 	return err
 }

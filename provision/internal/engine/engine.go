@@ -54,10 +54,10 @@ func (e Engine) Run(ctx context.Context, p plan.Plan) report.Report {
 		Engine: e, ctx: ctx, work: work, running: map[plan.ID]bool{}, nodes: map[plan.ID]*node{}, hostSlots: map[string]*slots{}, largeSlots: map[string]*slots{},
 		queues: map[string]*queue{}, batches: map[string]*batch{}, failedHosts: map[string]error{}, haltedSerials: map[string]error{}, sessions: map[string]*hostSession{},
 	}
-	untold := r.reportStop()
+	stopReporting := r.reportStop()
 	r.build(p)
 	r.wg.Wait()
-	untold()
+	stopReporting()
 	rep := report.Report{Took: e.Now().Sub(start)}
 	for _, c := range p.Pending() {
 		rep.Outcomes = append(rep.Outcomes, r.nodes[c.ID].outcome)
@@ -325,24 +325,24 @@ func (r *run) applyAndVerify(c plan.Change) error {
 	if w, ok := res.(resource.FileSet); ok {
 		return r.write(r.nodes[c.ID], w)
 	}
-	world := r.Env
-	world.Waiting = func(text string) {
+	env := r.Env
+	env.Waiting = func(text string) {
 		r.emit(report.Event{Kind: report.Waiting, ID: c.ID, Action: c.Action, Text: text})
 	}
-	world.Note = func(text string) { r.emit(report.Event{Kind: report.Note, ID: c.ID, Action: c.Action, Text: text}) }
-	world.InlineProbe = r.inlineProbe(c.ID.Host(), res.Scope())
-	world.InputsChanged = len(r.pendingInputs(r.nodes[c.ID])) > 0
-	if err := res.Apply(r.context(c.ID), world, c); err != nil {
+	env.Note = func(text string) { r.emit(report.Event{Kind: report.Note, ID: c.ID, Action: c.Action, Text: text}) }
+	env.InlineProbe = r.inlineProbe(c.ID.Host(), res.Scope())
+	env.InputsChanged = len(r.pendingInputs(r.nodes[c.ID])) > 0
+	if err := res.Apply(r.context(c.ID), env, c); err != nil {
 		return err
 	}
 	if _, ok := res.(resource.SelfVerified); ok {
 		return nil
 	}
-	if snap, ok := probeOutput(c.ID.Host(), world.InlineProbe); ok {
+	if snap, ok := probeOutput(c.ID.Host(), env.InlineProbe); ok {
 		have, err := res.Observe(r.work, resource.Observation{Cluster: r.Env.Cluster, Hosts: map[string]facts.Snapshot{snap.Host: snap}})
 		return verify(c, have, err)
 	}
-	have, err := r.observeAgain(res, c.ID, world.Waiting)
+	have, err := r.observeAgain(res, c.ID, env.Waiting)
 	return verify(c, have, err)
 }
 

@@ -139,7 +139,7 @@ func (r *run) awaitTurn(t *turn) error {
 }
 
 // endTurn ends the turn of a change. After a success, more hosts may be changed at once.
-func (r *run) endTurn(n *node, well bool) {
+func (r *run) endTurn(n *node, succeeded bool) {
 	if l := n.trialFor; l != nil && l.trials.Add(-1) == 0 {
 		close(l.trialsDone)
 	}
@@ -148,7 +148,7 @@ func (r *run) endTurn(n *node, well bool) {
 	}
 	l := r.queues[n.change.Serial]
 	l.release()
-	if well {
+	if succeeded {
 		l.grow(l.maxSlots)
 	}
 }

@@ -87,15 +87,15 @@ func (r *run) reportStop() (release func()) {
 
 // OnStop calls tell when ctx ends. After release has returned, tell is neither running nor called
 // again.
-func OnStop(ctx context.Context, tell func()) (release func()) {
-	told := make(chan struct{})
+func OnStop(ctx context.Context, notify func()) (release func()) {
+	notified := make(chan struct{})
 	unwatch := context.AfterFunc(ctx, func() {
-		defer close(told)
-		tell()
+		defer close(notified)
+		notify()
 	})
 	return func() {
 		if !unwatch() {
-			<-told
+			<-notified
 		}
 	}
 }
@@ -104,12 +104,12 @@ func OnStop(ctx context.Context, tell func()) (release func()) {
 const maxListed = 10
 
 // Stopping returns the event for a stop.
-func Stopping(ctx context.Context, underWay []string, grace time.Duration) report.Event {
+func Stopping(ctx context.Context, running []string, grace time.Duration) report.Event {
 	text := "no further changes are started; none was running"
 	grace = remainingGrace(ctx, grace)
-	if len(underWay) > 0 {
-		slices.Sort(underWay)
-		names := listing.Short(underWay, maxListed)
+	if len(running) > 0 {
+		slices.Sort(running)
+		names := listing.Short(running, maxListed)
 		if grace == 0 {
 			return report.Event{Kind: report.Stopping, Text: "no further changes are started, and the running ones are aborted: " + names, Err: context.Cause(ctx)}
 		}

@@ -15,19 +15,15 @@ import (
 )
 
 const (
-	// maxBurst is how many connections may begin at the same instant. A firewall or a bastion
-	// takes a hundred for an attack.
+	// maxBurst is how many SSH connections may start at once. A firewall or bastion may treat more as an attack.
 	maxBurst = 16
-	// spread is within which time more than those begin.
+	// spread is the maximum random delay of each connection when there are more.
 	spread = 50 * time.Millisecond
-	// retryDelay is how long a host that cannot be reached has until that is tried again, and
-	// then believed: a network that drops a packet, or an sshd with too many clients, is well
-	// by then.
+	// retryDelay is the pause before the second attempt to reach a host. It outlasts brief packet loss or an overloaded sshd.
 	retryDelay = 3 * time.Second
 )
 
-// Connect connects to one host, within ssh's own limits. It returns the connection that there is,
-// unless that leads to another address.
+// Connect connects to one host. It reuses an existing connection unless the host's address has changed.
 func (f *Fleet) Connect(ctx context.Context, h inventory.Host) (Reader, error) {
 	c, err := f.connect(ctx, h, nil)
 	if err != nil {
@@ -43,7 +39,7 @@ func (f *Fleet) connect(ctx context.Context, h inventory.Host, watch func(ssh.Ph
 	if have != nil && have.address == h.Address {
 		return have.Conn, nil
 	}
-	f.hangUp(h.Name)
+	f.disconnect(h.Name)
 	t := f.target(h)
 	t.Watch = watch
 	c, err := ssh.Dial(ctx, t, f.opts.SSH)
@@ -56,16 +52,16 @@ func (f *Fleet) connect(ctx context.Context, h inventory.Host, watch func(ssh.Ph
 	return c, nil
 }
 
-// target is how a host is connected to.
+// target returns a host's SSH settings.
 func (f *Fleet) target(h inventory.Host) ssh.Target {
 	how := h.SSH
 	t := ssh.Target{
 		Name: h.Name, Address: cmp.Or(how.Address, h.Address.String()),
 		User: how.User, Port: how.Port, Become: ssh.Become(how.Become), Jump: how.Jump,
 		IdentityFile: how.IdentityFile, KnownHosts: how.KnownHosts, HostKey: how.HostKey,
-		Attested: f.attested(h),
+		Attested: f.hostKeys.attested(h),
 	}
-	if _, bigIP := f.cluster.BigIP(h.Name); bigIP { // the hosts' password is none of its business
+	if _, bigIP := f.cluster.BigIP(h.Name); bigIP { // never send the hosts' sudo password to a BIG-IP
 		return t
 	}
 	if t.SudoPassword = f.opts.SudoPassword; how.BecomePassword.IsSet() {
@@ -74,16 +70,15 @@ func (f *Fleet) target(h inventory.Host) ssh.Target {
 	return t
 }
 
-// ConnectAll connects to hosts in parallel and calls ask with each as soon as it is connected and
-// its channel of known is closed. ask may be nil. It returns why hosts could not be reached, or
-// the error of ask.
+// ConnectAll connects to hosts in parallel. It calls ask, which may be nil, for each host once it is connected and the channel
+// from known is closed. It returns the errors by host.
 func (f *Fleet) ConnectAll(
 	ctx context.Context, hosts []inventory.Host, known func(name string) <-chan struct{}, ask func(context.Context, Reader) error,
 ) map[string]error {
 	f.prefetchHostKeys(ctx, hosts)
 	timeouts := f.newTimeouts()
 	defer timeouts.end()
-	turns := make(chan struct{}, f.opts.Parallel)
+	slots := make(chan struct{}, f.opts.Parallel)
 	connect := func(h inventory.Host) error {
 		if len(hosts) > maxBurst {
 			pause(ctx, rand.N(spread))
@@ -95,12 +90,12 @@ func (f *Fleet) ConnectAll(
 			return err
 		}
 		v.connected()
-		<-turns
+		<-slots
 		select {
 		case <-known(h.Name):
 		case <-ctx.Done():
 		}
-		turns <- struct{}{}
+		slots <- struct{}{}
 		v.asked(c)
 		return ask(ctx, c)
 	}
@@ -108,9 +103,9 @@ func (f *Fleet) ConnectAll(
 	failed := map[string]error{}
 	var all sync.WaitGroup
 	for _, h := range hosts {
-		turns <- struct{}{}
+		slots <- struct{}{}
 		all.Go(func() {
-			defer func() { <-turns }()
+			defer func() { <-slots }()
 			if err := report.Visit(f.opts.Sink, f.opts.Now, h.Name, "look", func() error { return connect(h) }); err != nil {
 				mu.Lock()
 				defer mu.Unlock()
@@ -137,8 +132,8 @@ func (f *Fleet) Each(names []string, do func(i int, name string) error) []error 
 	return errs
 }
 
-// BeforeRetry waits before unreachable hosts are tried again. It closes their connections, which
-// may be what is broken, but for those over which the fleet's lock may be held.
+// BeforeRetry waits before unreachable hosts are tried again. It closes their possibly broken connections, except those that the
+// fleet lock uses.
 func (f *Fleet) BeforeRetry(ctx context.Context, names ...string) {
 	for _, name := range names {
 		f.mu.Lock()
@@ -146,14 +141,14 @@ func (f *Fleet) BeforeRetry(ctx context.Context, names ...string) {
 		claims := c != nil && c.claims
 		f.mu.Unlock()
 		if !claims {
-			f.hangUp(name)
+			f.disconnect(name)
 		}
 	}
 	pause(ctx, retryDelay)
 }
 
-// hangUp ends the connection to a host, if there is one.
-func (f *Fleet) hangUp(name string) {
+// disconnect ends the connection to a host, if there is one.
+func (f *Fleet) disconnect(name string) {
 	f.mu.Lock()
 	c := f.conns[name]
 	delete(f.conns, name)
@@ -163,7 +158,7 @@ func (f *Fleet) hangUp(name string) {
 	}
 }
 
-// pause waits, or until ctx ends.
+// pause sleeps for d or until ctx ends.
 func pause(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -1,6 +1,4 @@
-// Package fleet owns the SSH connections of a run: to the hosts, to the BIG-IPs, and to
-// machines that only the cluster knows.
+// Package fleet owns the SSH connections of a run: to hosts, to BIG-IPs, and to cluster members that are not in the inventory.
 //
-// A Reader cannot change a host. A writer takes the fleet's lock, and the host refuses it once
-// a later holder has been there.
+// A Reader cannot change a host. A writer requires a lease on the fleet lock, and its changes are fenced.
 package fleet

@@ -20,11 +20,10 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// Options are how hosts are connected to. The zero value is usable.
+// Options configures the connections. The zero value is usable.
 type Options struct {
 	SSH ssh.Options
-	// SudoPassword is for hosts of which the inventory says none; nil when there is
-	// none for them.
+	// SudoPassword returns the sudo password for hosts that have none in the inventory. It may be nil.
 	SudoPassword func(context.Context) (string, error)
 	// Parallel is how many hosts are connected to and asked at once; 0 is 512.
 	Parallel int
@@ -34,29 +33,29 @@ type Options struct {
 	// Command receives every command that a host has run, from many goroutines. It may be
 	// nil.
 	Command func(report.Command)
-	// Warn receives what makes connecting harder, from any goroutine. It may be nil.
+	// Warn receives warnings, from any goroutine. It may be nil.
 	Warn func(string)
 }
 
-// Fleet is the connections of a run. It is safe for use from many goroutines.
+// Fleet holds the connections of a run. It is safe for concurrent use.
 type Fleet struct {
 	cluster  *inventory.Cluster
 	opts     Options
-	hostKeys *hostKeys // nil where PuppetDB is not used for them
+	hostKeys *hostKeys // nil unless host keys come from PuppetDB
 
 	mu     sync.Mutex
 	conns  map[string]*connection
-	agents map[string]puppet.Agent // Puppet's, of hosts that were looked at
+	agents map[string]puppet.Agent // the Puppet agents of probed hosts
 }
 
-// connection is one connection, and where it leads.
+// connection is an SSH connection with the inventory address that it was made for.
 type connection struct {
 	*ssh.Conn
 	address netip.Addr
-	claims  bool // the fleet's lock may be held over it
+	claims  bool // the fleet lock uses it
 }
 
-// New is a fleet without connections. It has to be closed.
+// New returns a fleet without connections. The caller must close it.
 func New(c *inventory.Cluster, o Options) *Fleet {
 	if o.Parallel == 0 {
 		o.Parallel = 512
@@ -64,7 +63,7 @@ func New(c *inventory.Cluster, o Options) *Fleet {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	// What all connections of a run share.
+	// All connections share these caches.
 	o.SSH.Files, o.SSH.Jumps, o.SSH.Keys = &ssh.Files{}, &ssh.Jumps{}, &ssh.Keys{}
 	if c.SSH.ConfigFile != "" {
 		o.SSH.ConfigFiles = []string{c.SSH.ConfigFile}
@@ -92,7 +91,7 @@ func (f *Fleet) Close() {
 	f.opts.SSH.Jumps.Close()
 }
 
-// Reader looks at a host, and connects to others as from there. It cannot change it.
+// Reader probes a host and opens tunnels through it. It cannot change the host.
 type Reader interface {
 	host.Reader
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
@@ -115,7 +114,7 @@ func (f *Fleet) SecretsReader(ctx context.Context, name string) (Reader, error) 
 	if h, _ := f.cluster.Host(name); waived || h.SSH.Become != inventory.BecomeSudo {
 		return r, nil
 	}
-	return r, survey.Unlogged(ctx, r, "would have to tell secrets")
+	return r, survey.Unlogged(ctx, r, "would have to send secrets")
 }
 
 // Connected reports whether there is a connection to a host.
@@ -162,48 +161,45 @@ func (u unreached) DialContext(context.Context, string, string) (net.Conn, error
 	return nil, u.err
 }
 
-// ErrNotLocked is a change without the fleet's lock.
+// ErrNotLocked is returned when a writer is requested without a lease.
 var ErrNotLocked = errors.New("nothing is changed without the fleet's lock, and this run has not taken it")
 
-// Writer returns the writer of a host, which needs the fleet's lock. The host rejects its changes
-// once a later holder of the lock has been there.
-func (f *Fleet) Writer(name string, held *lock.Lease) (host.Writer, error) {
-	return f.writer(name, held)
+// Writer returns a fenced writer for a host. The host rejects its changes after a later holder of the lock has changed it.
+func (f *Fleet) Writer(name string, lease *lock.Lease) (host.Writer, error) {
+	return f.writer(name, lease)
 }
 
-func (f *Fleet) writer(name string, held *lock.Lease) (*ssh.Writer, error) {
-	if held == nil {
+func (f *Fleet) writer(name string, lease *lock.Lease) (*ssh.Writer, error) {
+	if lease == nil {
 		return nil, ErrNotLocked
 	}
 	c, err := f.conn(name)
 	if err != nil {
 		return nil, err
 	}
-	fence := ssh.Fence{Epoch: held.Epoch, Dir: lock.EpochDir, Check: held.Check, Superseded: func(err error) { held.MarkLost(err.Error()) }}
+	fence := ssh.Fence{Epoch: lease.Epoch, Dir: lock.EpochDir, Check: lease.Check, Superseded: func(err error) { lease.MarkLost(err.Error()) }}
 	if _, bigIP := f.cluster.BigIP(name); bigIP { // it keeps no epoch
 		fence.Epoch = 0
 	}
 	return c.Writer(fence), nil
 }
 
-// FenceEarlierRuns has all hosts reject changes of those that held the lock before. It returns why some
-// hosts could not be told.
-func (f *Fleet) FenceEarlierRuns(held *lock.Lease) map[string]error {
-	untold := map[string]error{}
+// FenceEarlierRuns makes all connected hosts reject earlier holders of the lock. It returns the errors by host.
+func (f *Fleet) FenceEarlierRuns(lease *lock.Lease) map[string]error {
+	failed := map[string]error{}
 	for _, name := range f.Names() {
-		w, err := f.writer(name, held)
+		w, err := f.writer(name, lease)
 		if err == nil {
-			err = w.FenceEarlierRuns(held.Context())
+			err = w.FenceEarlierRuns(lease.Context())
 		}
 		if err != nil {
-			untold[name] = err
+			failed[name] = err
 		}
 	}
-	return untold
+	return failed
 }
 
-// Claims is the connection over which the fleet's lock is taken, renewed and released on a host.
-// It needs no lock, because the lock is made of it.
+// Claims returns the unfenced connection for acquiring, renewing and releasing the fleet lock on a host.
 func (f *Fleet) Claims(name string) lock.Conn {
 	c, err := f.conn(name)
 	if err != nil {
@@ -217,8 +213,8 @@ func (f *Fleet) Claims(name string) lock.Conn {
 	return c
 }
 
-// Listen has a host listen on ports for at most a minute, or until stop is called. It is the only
-// change to a host without the fleet's lock.
+// Listen opens ports on a host for at most a minute, or until stop is called. It is the only change to a host that needs no
+// lease.
 func (f *Fleet) Listen(ctx context.Context, name string, at []netip.AddrPort) (stop func(context.Context) error, err error) {
 	c, err := f.conn(name)
 	if err != nil {
@@ -227,7 +223,7 @@ func (f *Fleet) Listen(ctx context.Context, name string, at []netip.AddrPort) (s
 	return listener.Start(ctx, c.Writer(ssh.Fence{}), at)
 }
 
-// Reached is how a host was reached.
+// Reached returns the address, port and host key of a host's connection.
 func (f *Fleet) Reached(name string) ssh.Reached {
 	c, err := f.conn(name)
 	if err != nil {
@@ -236,7 +232,7 @@ func (f *Fleet) Reached(name string) ssh.Reached {
 	return c.Reached()
 }
 
-// Stats are what all connections have cost so far.
+// Stats returns the total traffic of all connections.
 func (f *Fleet) Stats() (sum ssh.Stats) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

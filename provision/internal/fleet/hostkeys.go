@@ -15,8 +15,8 @@ import (
 // keysLimit is how long PuppetDB may take to answer: all hosts that have a certname wait for it.
 const keysLimit = 20 * time.Second
 
-// fromTheFuture is by how much a fact may be newer than the answer that contains it.
-const fromTheFuture = 5 * time.Minute
+// maxClockSkew is how far a fact's timestamp may be ahead of PuppetDB's clock.
+const maxClockSkew = 5 * time.Minute
 
 // hostKeys are SSH host keys from PuppetDB's ssh facts. A run queries them once for all hosts
 // that it is about to connect to, and goes on without them when there is no answer.
@@ -29,14 +29,14 @@ type hostKeys struct {
 	asked map[string]*query // by certname
 }
 
-// query is one query of PuppetDB, answered or not yet.
+// query is a pending or finished PuppetDB query.
 type query struct {
-	done chan struct{} // closed when keys and err are there
+	done chan struct{} // closed when keys and err are set
 	keys map[string]puppetdb.HostKeys
 	err  error
 }
 
-// newHostKeys is nil where PuppetDB is not used for host keys.
+// newHostKeys returns nil unless host keys come from PuppetDB.
 func newHostKeys(c *inventory.Cluster, o Options) *hostKeys {
 	if c.PuppetDB.URL == "" || !c.PuppetDB.HostKeys {
 		return nil
@@ -44,8 +44,8 @@ func newHostKeys(c *inventory.Cluster, o Options) *hostKeys {
 	return &hostKeys{settings: c.PuppetDB, warn: o.Warn, now: o.Now, asked: map[string]*query{}}
 }
 
-// about is the certname by which a host's keys are queried; "" when they are not.
-func (a *hostKeys) about(h inventory.Host) string {
+// certname returns the certname for querying a host's keys, or "" if they do not come from PuppetDB.
+func (a *hostKeys) certname(h inventory.Host) string {
 	if a == nil || h.SSH.HostKey != "" {
 		return ""
 	}
@@ -65,7 +65,7 @@ func (a *hostKeys) begin(ctx context.Context, certnames []string) {
 		}
 	}
 	if len(names) > 0 {
-		// It has a context of its own: one host that is given up must not end it for the others.
+		// Canceling one host must not cancel the query for the others.
 		go a.ask(context.WithoutCancel(ctx), q, names)
 	}
 }
@@ -98,33 +98,33 @@ func (a *hostKeys) attest(ctx context.Context, certname string) ssh.Attestation 
 		out.Err = context.Cause(ctx)
 		return out
 	}
-	said, ok := q.keys[certname]
+	fact, ok := q.keys[certname]
 	limit := a.settings.MaxAge.Duration()
 	switch {
 	case q.err != nil:
 		out.Err = errors.New("PuppetDB could not be asked for it")
 	case !ok:
 		out.Err = fmt.Errorf("PuppetDB knows no active host %s with facts", certname)
-	case said.Age > limit:
-		out.Err = fmt.Errorf("%s is %s old, and believed for %s (puppetdb.max_age)", out.By, said.Age.Round(time.Second), limit)
-	case said.Age < -fromTheFuture:
-		out.Err = fmt.Errorf("%s is of %s from now: PuppetDB's clock, or its database's, was wrong", out.By, -said.Age.Round(time.Second))
+	case fact.Age > limit:
+		out.Err = fmt.Errorf("%s is %s old, and the maximum age is %s (puppetdb.max_age)", out.By, fact.Age.Round(time.Second), limit)
+	case fact.Age < -maxClockSkew:
+		out.Err = fmt.Errorf("%s is dated %s in the future: PuppetDB's clock, or its database's, was wrong", out.By, -fact.Age.Round(time.Second))
 	default:
-		out.Age = said.Age
-		for _, k := range said.Keys {
+		out.Age = fact.Age
+		for _, k := range fact.Keys {
 			out.Keys = append(out.Keys, k.Blob)
 		}
 	}
 	return out
 }
 
-// attested verifies the keys of a host by PuppetDB; nil when it is not used for them.
-func (f *Fleet) attested(h inventory.Host) func(context.Context) ssh.Attestation {
-	certname := f.hostKeys.about(h)
+// attested returns the function for ssh.Target.Attested, or nil if the host's keys do not come from PuppetDB.
+func (a *hostKeys) attested(h inventory.Host) func(context.Context) ssh.Attestation {
+	certname := a.certname(h)
 	if certname == "" {
 		return nil
 	}
-	return func(ctx context.Context) ssh.Attestation { return f.hostKeys.attest(ctx, certname) }
+	return func(ctx context.Context) ssh.Attestation { return a.attest(ctx, certname) }
 }
 
 // prefetchHostKeys queries the keys of hosts that are about to be connected to.
@@ -134,7 +134,7 @@ func (f *Fleet) prefetchHostKeys(ctx context.Context, hosts []inventory.Host) {
 	}
 	var names []string
 	for _, h := range hosts {
-		if name := f.hostKeys.about(h); name != "" && !f.Connected(h.Name) {
+		if name := f.hostKeys.certname(h); name != "" && !f.Connected(h.Name) {
 			names = append(names, name)
 		}
 	}

@@ -34,8 +34,8 @@ func TestAttest(t *testing.T) {
 	f := attesting(pdb, 4, func(text string) { t.Error(text) })
 	hosts := f.cluster.KubeNodes
 	f.prefetchHostKeys(t.Context(), hosts[:3])
-	for n, want := range []string{"", "3h0m", "from now", "no active host n3.example.net"} {
-		a := f.attested(hosts[n])(t.Context())
+	for n, want := range []string{"", "3h0m", "in the future", "no active host n3.example.net"} {
+		a := f.hostKeys.attested(hosts[n])(t.Context())
 		refused := a.Err != nil && want != "" && strings.Contains(a.Err.Error(), want) && len(a.Keys) == 0
 		accepted := a.Err == nil && want == "" && len(a.Keys) == 1
 		if !strings.HasPrefix(a.By, "PuppetDB's ssh fact of n") || !refused && !accepted {
@@ -46,7 +46,7 @@ func TestAttest(t *testing.T) {
 		t.Errorf("asked %d times", len(asked))
 	}
 	f.prefetchHostKeys(t.Context(), hosts[:3]) // as another look of the same run
-	if a := f.attested(hosts[0])(t.Context()); a.Err != nil || len(pdb.Asked()) != 2 {
+	if a := f.hostKeys.attested(hosts[0])(t.Context()); a.Err != nil || len(pdb.Asked()) != 2 {
 		t.Errorf("%v, asked %d times", a.Err, len(pdb.Asked()))
 	}
 }
@@ -57,7 +57,7 @@ func TestPuppetDBIsNotQueriedWithoutNeed(t *testing.T) {
 	hosts := f.cluster.KubeNodes
 	hosts[0].SSH.HostKey, hosts[1].Certname = "ssh-ed25519 AAAA", ""
 	for _, h := range hosts[:2] {
-		if f.attested(h) != nil {
+		if f.hostKeys.attested(h) != nil {
 			t.Errorf("%s is asked about", h.Name)
 		}
 	}
@@ -69,7 +69,7 @@ func TestPuppetDBIsNotQueriedWithoutNeed(t *testing.T) {
 		change(&c.PuppetDB)
 		other := New(&c, Options{})
 		other.prefetchHostKeys(t.Context(), hosts[2:])
-		if other.attested(hosts[2]) != nil {
+		if other.hostKeys.attested(hosts[2]) != nil {
 			t.Error("it is asked")
 		}
 	}
@@ -85,7 +85,7 @@ func TestPuppetDBDoesNotAnswer(t *testing.T) {
 	f := attesting(pdb, 2, nil)
 	given, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("given up"))
-	if a := f.attested(f.cluster.KubeNodes[0])(given); a.Err == nil || a.Err.Error() != "given up" {
+	if a := f.hostKeys.attested(f.cluster.KubeNodes[0])(given); a.Err == nil || a.Err.Error() != "given up" {
 		t.Errorf("%+v", a)
 	}
 
@@ -94,7 +94,7 @@ func TestPuppetDBDoesNotAnswer(t *testing.T) {
 	f = attesting(pdb, 2, func(text string) { warned <- text })
 	f.prefetchHostKeys(t.Context(), f.cluster.KubeNodes)
 	for _, h := range f.cluster.KubeNodes {
-		if a := f.attested(h)(t.Context()); a.Err == nil || !strings.Contains(a.Err.Error(), "could not be asked") {
+		if a := f.hostKeys.attested(h)(t.Context()); a.Err == nil || !strings.Contains(a.Err.Error(), "could not be asked") {
 			t.Errorf("%+v", a)
 		}
 	}

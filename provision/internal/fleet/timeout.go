@@ -9,10 +9,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/ssh"
 )
 
-// silenceLimit is how long a kube-node may be silent when all other hosts have answered: a
-// machine that is off takes no connection, one that hangs takes it and says nothing, and one
-// that is probed may have to think. Each would delay the whole run, which plans when all have
-// answered. While others are still awaited, only ssh's own limits apply.
+// silenceLimit returns how long a node may stay silent once all other hosts have answered, so that one dead node does not delay
+// the plan. The limit grows from the TCP connection to the handshake to the probe. While other hosts are still pending, only the
+// timeouts of package ssh apply.
 func silenceLimit(p ssh.Phase, asked bool) time.Duration {
 	switch {
 	case asked:
@@ -23,31 +22,31 @@ func silenceLimit(p ssh.Phase, asked bool) time.Duration {
 	return 5 * time.Second
 }
 
-// timeouts gives up silent hosts when they are the only ones that are still awaited.
+// timeouts aborts unresponsive hosts once they are the only ones pending.
 type timeouts struct {
-	essential map[string]bool // masters and BIG-IPs: they are awaited to the end
+	essential map[string]bool // masters and BIG-IPs, which are never aborted
 	quit      chan struct{}
 	ended     chan struct{}
 
 	mu      sync.Mutex
-	awaited map[*visit]bool
+	awaited map[*pendingHost]bool
 }
 
-// visit is a host that is being connected to or asked.
-type visit struct {
+// pendingHost tracks a host that is being connected to or probed.
+type pendingHost struct {
 	of        *timeouts
 	essential bool
 	cancel    context.CancelCauseFunc
 
-	mu    sync.Mutex
-	phase ssh.Phase
-	heard time.Time // when it last answered, or was last asked
-	conn  *ssh.Conn // nil until it was asked something
-	idle  bool      // it is connected to, and was not asked anything yet
+	mu         sync.Mutex
+	phase      ssh.Phase
+	lastActive time.Time // when it last answered, or was last asked
+	conn       *ssh.Conn // nil until the probe starts
+	idle       bool      // connected, but the probe has not started
 }
 
 func (f *Fleet) newTimeouts() *timeouts {
-	t := &timeouts{essential: map[string]bool{}, quit: make(chan struct{}), ended: make(chan struct{}), awaited: map[*visit]bool{}}
+	t := &timeouts{essential: map[string]bool{}, quit: make(chan struct{}), ended: make(chan struct{}), awaited: map[*pendingHost]bool{}}
 	for _, m := range f.cluster.KubeMasters {
 		t.essential[m.Name] = true
 	}
@@ -63,7 +62,7 @@ func (f *Fleet) newTimeouts() *timeouts {
 			case <-t.quit:
 				return
 			case now := <-tick.C:
-				t.giveUp(now)
+				t.abortSilent(now)
 			}
 		}
 	}()
@@ -75,75 +74,74 @@ func (t *timeouts) end() {
 	<-t.ended
 }
 
-// begin begins a visit. It has to take place within the context that is returned.
-func (t *timeouts) begin(ctx context.Context, name string) (context.Context, *visit) {
+// begin starts tracking a host. The caller must use the returned context for it.
+func (t *timeouts) begin(ctx context.Context, name string) (context.Context, *pendingHost) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	v := &visit{of: t, essential: t.essential[name], cancel: cancel, heard: time.Now()}
+	v := &pendingHost{of: t, essential: t.essential[name], cancel: cancel, lastActive: time.Now()}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.awaited[v] = true
 	return ctx, v
 }
 
-func (v *visit) end() {
+func (v *pendingHost) end() {
 	v.of.mu.Lock()
 	delete(v.of.awaited, v)
 	v.of.mu.Unlock()
 	v.cancel(nil)
 }
 
-// answered notes that the host has answered, or what is awaited now.
-func (v *visit) answered(p ssh.Phase) {
+// answered records activity and the current phase.
+func (v *pendingHost) answered(p ssh.Phase) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.phase, v.heard = p, time.Now()
+	v.phase, v.lastActive = p, time.Now()
 }
 
-// connected notes that the host is connected to, and that it is not known yet what to ask it.
-func (v *visit) connected() {
+// connected records that the host is connected and waits for its probe to be prepared.
+func (v *pendingHost) connected() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.idle = true
 }
 
-// asked notes that the host is asked something now.
-func (v *visit) asked(conn *ssh.Conn) {
+// asked records the start of the probe.
+func (v *pendingHost) asked(conn *ssh.Conn) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.conn, v.idle, v.heard = conn, false, time.Now()
+	v.conn, v.idle, v.lastActive = conn, false, time.Now()
 }
 
-// timeout is the error with which a host is given up that was silent for too long; nil for one
-// that is still awaited.
-func (v *visit) timeout(now time.Time) error {
+// timeout returns an error if the host has been silent for too long.
+func (v *pendingHost) timeout(now time.Time) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	limit := silenceLimit(v.phase, v.conn != nil)
-	if v.essential || v.idle || v.phase == ssh.Preparing || now.Sub(v.heard) < limit {
+	if v.essential || v.idle || v.phase == ssh.Preparing || now.Sub(v.lastActive) < limit {
 		return nil
 	}
 	return fmt.Errorf("no response within %s; all other hosts have answered: %w", limit, context.DeadlineExceeded)
 }
 
-// giveUp ends all visits when each of them has timed out.
-func (t *timeouts) giveUp(now time.Time) {
+// abortSilent aborts the pending hosts if all of them have timed out.
+func (t *timeouts) abortSilent(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	why := map[*visit]error{}
+	why := map[*pendingHost]error{}
 	for v := range t.awaited {
 		if why[v] = v.timeout(now); why[v] == nil {
 			return
 		}
 	}
 	for v, err := range why {
-		v.giveUp(err)
+		v.abort(err)
 	}
 }
 
-func (v *visit) giveUp(why error) {
+func (v *pendingHost) abort(why error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.conn != nil { // else what runs there would be stopped first, with a command of its own
+	if v.conn != nil { // canceling alone would first send a stop command, which would hang too
 		v.conn.Abort(why)
 	}
 	v.cancel(why)

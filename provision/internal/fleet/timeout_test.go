@@ -29,21 +29,21 @@ func TestSilentNodesDelayNoOthers(t *testing.T) {
 	idle.connected()
 
 	for _, awaited := range []struct {
-		*visit
+		*pendingHost
 		why string
 	}{
 		{master, "a master is awaited"}, {preparing, "the operator is asked for a passphrase"},
 		{idle, "a host waits for what it will be asked"},
 	} {
-		if all.giveUp(later(time.Hour)); ctx.Err() != nil {
+		if all.abortSilent(later(time.Hour)); ctx.Err() != nil {
 			t.Errorf("given up while %s", awaited.why)
 		}
 		awaited.end()
 	}
-	if all.giveUp(later(6 * time.Second)); ctx.Err() != nil {
+	if all.abortSilent(later(6 * time.Second)); ctx.Err() != nil {
 		t.Error("given up while another may still answer")
 	}
-	all.giveUp(later(11 * time.Second))
+	all.abortSilent(later(11 * time.Second))
 	if err := context.Cause(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("still awaited: %v", err)
 	}

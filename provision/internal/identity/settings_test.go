@@ -91,7 +91,7 @@ const podCIDR = `c.hcl:4:18: error: pod_cidr cannot be changed: the cluster has 
 const serviceCIDR = `c.hcl:5:18: error: service_cidr cannot be changed: the cluster has 10.101.0.0/16, as m1 says, and the inventory has 10.111.0.0/16
   5 |   service_cidr = "10.111.0.0/16"
     |                  ^^^^^^^^^^^^^^^
-  drover has no verb for it: the Services there are keep their addresses, and the pods that run were told the old
+  drover has no verb for it: the Services there are keep their addresses, and the pods that run still use the old
   addresses of the API and of DNS.
   fix: set service_cidr back to 10.101.0.0/16; to have another one, make a new cluster with it and move the workloads there
 `
@@ -106,7 +106,7 @@ const kubernetes = `c.hcl:2:18: error: kubernetes cannot be changed: the cluster
 const blockSize = `c.hcl:9:16: error: block_size cannot be changed: the cluster has 26, as m1 says, and the inventory has 25
   9 |   block_size = 25
     |                ^^
-  drover has no verb for it: the nodes hold blocks of the old size, and Calico does not cut a pool anew while it is
+  drover has no verb for it: the nodes hold blocks of the old size, and Calico cannot change a pool's block size while it is
   in use.
   fix: set block_size back to 26; to have another one, make a new cluster with it and move the workloads there
 `
@@ -192,11 +192,11 @@ func TestANoteIsCompleted(t *testing.T) {
 	if full.Text() != want {
 		t.Errorf("got %q, want %q", full.Text(), want)
 	}
-	if c.PodCIDR != netip.MustParsePrefix("10.100.0.0/16") || !membership.Parse(want+"since=2030\n").Tells(full) {
+	if c.PodCIDR != netip.MustParsePrefix("10.100.0.0/16") || !membership.Parse(want+"since=2030\n").Matches(full) {
 		t.Error("a note that tells more is not told from one that tells less")
 	}
 	for _, text := range []string{"", "cluster=c\nuid=1\n", strings.Replace(want, "block_size=26\n", "", 1), strings.Replace(want, "host=n1\n", "", 1)} {
-		if membership.Parse(text).Tells(full) {
+		if membership.Parse(text).Matches(full) {
 			t.Errorf("%q passes for whole", text)
 		}
 	}

@@ -1,4 +1,3 @@
-// Package membership is the note on every host that says which cluster it
-// belongs to, as which host, and with which settings: those that a cluster has
-// from its first day on, and that no file on a host could be changed to change.
+// Package membership defines the membership file on every host. It records the host's cluster, its name, and the cluster settings
+// that cannot change after bootstrap.
 package membership

@@ -9,28 +9,27 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Dir is where a host keeps what drover notes there.
+// Dir is drover's state directory on a host.
 const Dir = "/var/lib/drover"
 
-// Path is where the note is. Its ending makes the probe bring its text along.
+// Path is the membership file. Its name ends in .drover, so the host probe returns its content.
 const Path = Dir + "/cluster.drover"
 
-// Note is what a host says of its cluster. Notes of an older form lack the later
-// fields: those are empty.
+// Note is the content of a membership file. Fields that older versions did not write are empty.
 type Note struct {
 	Cluster  string
-	UID      string // the key ID of the cluster's authority
+	UID      string // the key ID of the cluster CA
 	Host     string // the host's name in the inventory
 	Settings Settings
 }
 
-// Settings are what a cluster keeps, by their names in the inventory.
+// Settings holds a cluster's immutable settings, by their names in the inventory.
 type Settings map[string]string
 
-// names are theirs, in the order they are written in.
+// names lists the settings in the order in which they are written.
 var names = [...]string{"kubernetes", "pod_cidr", "service_cidr", "block_size"}
 
-// Setting is one of them in an inventory.
+// Setting is an immutable setting with its value and position in the inventory.
 type Setting struct {
 	Name  string
 	Value string
@@ -39,8 +38,8 @@ type Setting struct {
 	Why, Instead string
 }
 
-// Form returns the part of a value that all hosts of a cluster have in common: of the version of Kubernetes
-// the minor version, because an upgrade changes patch releases host by host.
+// Form returns the part of a value that must be equal on all hosts. For Kubernetes that is the minor version, because patch
+// releases are upgraded host by host.
 func (s Setting) Form(value string) string {
 	if s.Name != "kubernetes" {
 		return value
@@ -50,7 +49,7 @@ func (s Setting) Form(value string) string {
 
 const moveInstead = "to have another one, make a new cluster with it and move the workloads there"
 
-// Of are the settings of an inventory.
+// Of returns the immutable settings of an inventory.
 func Of(c *inventory.Cluster) []Setting {
 	return []Setting{
 		{"kubernetes", c.Kubernetes, c.Where.At("kubernetes"),
@@ -60,15 +59,15 @@ func Of(c *inventory.Cluster) []Setting {
 			"drover has no verb for it: the nodes hold blocks of the old network, the pods that run have addresses of it, and\nthe BIG-IPs have routes to it.",
 			moveInstead},
 		{"service_cidr", c.ServiceCIDR.Masked().String(), c.Where.At("service_cidr"),
-			"drover has no verb for it: the Services there are keep their addresses, and the pods that run were told the old\naddresses of the API and of DNS.",
+			"drover has no verb for it: the Services there are keep their addresses, and the pods that run still use the old\naddresses of the API and of DNS.",
 			moveInstead},
 		{"block_size", strconv.Itoa(c.Calico.BlockSize), c.Calico.Where.At("block_size"),
-			"drover has no verb for it: the nodes hold blocks of the old size, and Calico does not cut a pool anew while it is\nin use.",
+			"drover has no verb for it: the nodes hold blocks of the old size, and Calico cannot change a pool's block size while it is\nin use.",
 			moveInstead},
 	}
 }
 
-// New is the note of a host of this inventory.
+// New returns the membership record for a host of the inventory.
 func New(c *inventory.Cluster, uid, host string) Note {
 	n := Note{Cluster: c.Name, UID: uid, Host: host, Settings: Settings{}}
 	for _, s := range Of(c) {
@@ -77,7 +76,7 @@ func New(c *inventory.Cluster, uid, host string) Note {
 	return n
 }
 
-// Text is the note as it is written.
+// Text returns the content of the membership file.
 func (n Note) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster=%s\nuid=%s\nhost=%s\n", n.Cluster, n.UID, n.Host)
@@ -87,9 +86,8 @@ func (n Note) Text() string {
 	return b.String()
 }
 
-// Tells reports whether the note tells all that another does. It may tell more: a
-// later drover may have written it.
-func (n Note) Tells(o Note) bool {
+// Matches reports whether n and o agree. It ignores unknown settings, which a newer drover may have written.
+func (n Note) Matches(o Note) bool {
 	for _, name := range names {
 		if n.Settings[name] != o.Settings[name] {
 			return false
@@ -98,7 +96,7 @@ func (n Note) Tells(o Note) bool {
 	return n.Cluster == o.Cluster && n.UID == o.UID && n.Host == o.Host
 }
 
-// Parse reads a note.
+// Parse parses a membership file.
 func Parse(text string) Note {
 	n := Note{Settings: Settings{}}
 	for line := range strings.Lines(text) {

@@ -1,3 +1,2 @@
-// Package ospackage says which packages of the operating system drover needs on
-// a host: what it does not bring along itself.
+// Package ospackage lists the operating system packages that drover needs on a host.
 package ospackage

@@ -6,18 +6,18 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Package is one package, known by a program of it.
+// Package is an operating system package. It counts as installed if Command exists.
 type Package struct {
-	Name    string // Debian's
-	RPM     string // its name for dnf, where that is another
+	Name    string // the name on Debian
+	RPM     string // the name for dnf, if it differs
 	Command string
 	Why     string // what uses it
-	Service string // that it starts when it is installed, and that drover has no use for
-	// Optional is one that only people miss.
+	Service string // a service that the package starts and that drover does not need
+	// Optional means that the package is only needed for troubleshooting.
 	Optional bool
 }
 
-// Of are the packages that a host of the cluster needs.
+// Of returns the packages that a host of the cluster needs.
 func Of(c *inventory.Cluster) []Package {
 	need := []Package{
 		{Name: "iproute2", RPM: "iproute", Command: "ip", Why: "drover reads addresses and routes with it"},
@@ -35,12 +35,11 @@ func Of(c *inventory.Cluster) []Package {
 	if c.Artifacts.FanOut {
 		need = append(need, Package{Name: "curl", Command: "curl", Why: "hosts fetch releases from each other with it"})
 	}
-	// kube-proxy tidies the kernel's table of connections by itself since 1.32.
+	// Since 1.32, kube-proxy no longer needs the conntrack program.
 	return append(need, Package{Name: "conntrack", RPM: "conntrack-tools", Command: "conntrack", Why: "nothing else shows the connections that kube-proxy has translated", Optional: true})
 }
 
-// Installer is the program that installs packages on a host with these programs, and the
-// package's name for it.
+// Installer returns the package manager of a host with these commands, and the package's name there.
 func (p Package) Installer(commands map[string]bool) (program, name string) {
 	if !commands["apt-get"] && commands["dnf"] {
 		return "dnf", cmp.Or(p.RPM, p.Name)
@@ -48,7 +47,7 @@ func (p Package) Installer(commands map[string]bool) (program, name string) {
 	return "apt-get", p.Name
 }
 
-// Commands are the packages' programs.
+// Commands returns the command of each package.
 func Commands(packages []Package) []string {
 	names := make([]string, len(packages))
 	for i, p := range packages {

@@ -1,6 +1,4 @@
-// Package reset takes from a host what drover put there and nothing else. One
-// script looks and, told so, removes; it judges each thing by evidence on the
-// host: a unit that drover wrote or noted to have started, a binary whose record
-// is drover's. What needs that evidence goes first and the evidence last, so a
-// removal that was cut off is found again and ended by the next.
+// Package reset removes what drover installed on a host, and nothing else. The same script lists and removes. It determines
+// ownership from records on the host, such as drover's unit files and release records. These records are removed last, so that
+// the next run can finish an interrupted reset.
 package reset

@@ -24,19 +24,19 @@ import (
 //go:embed reset.sh
 var functions string
 
-// Host is what drover may have put on one host.
+// Host lists what drover may have installed on one host.
 type Host struct {
 	Name  string
 	Units []string
 	Files []string
-	// Networks are those that BIRD may have set routes into: the pods', and what
-	// the BIG-IPs may announce. Other routes of a BIRD are another BIRD's.
+	// Networks are the destinations for which Calico's BIRD may have added routes: the cluster's networks and those that the BIG-IPs
+	// announce. Other routes belong to another BIRD and are kept.
 	Networks []netip.Prefix
-	// WithBackups is whether etcd's snapshots and the API's audit log go as well.
+	// WithBackups also removes etcd's snapshots and the API server's audit log.
 	WithBackups bool
 }
 
-// networks are those that a host of the cluster may have routes into.
+// networks returns the value of Host.Networks.
 func networks(c *inventory.Cluster) []netip.Prefix {
 	out := []netip.Prefix{c.PodCIDR, c.ServiceCIDR}
 	for _, b := range c.BigIPs {
@@ -45,8 +45,7 @@ func networks(c *inventory.Cluster) []netip.Prefix {
 	return out
 }
 
-// Of is what these resources are on a host. What they say of other hosts, and of
-// the cluster, is passed over.
+// Of collects the units and files of the named host from the resources.
 func Of(name string, rs []resource.Resource, c *inventory.Cluster) Host {
 	h := Host{Name: name, Networks: networks(c)}
 	for _, r := range rs {
@@ -74,7 +73,7 @@ func Of(name string, rs []resource.Resource, c *inventory.Cluster) Host {
 		}
 	}
 	h.Files = append(h.Files, manifests.EtcdJoinPath)
-	// A unit's file is evidence: the script removes it by the unit's name.
+	// Unit files prove ownership, so the script removes them together with their units.
 	h.Files = slices.DeleteFunc(h.Files, func(p string) bool { return path.Dir(p) == manifests.UnitDir })
 	slices.Sort(h.Files)
 	h.Files = slices.Compact(h.Files)
@@ -83,7 +82,7 @@ func Of(name string, rs []resource.Resource, c *inventory.Cluster) Host {
 	return h
 }
 
-// Trace is one thing of drover's on a host.
+// Trace is something that drover left on a host.
 type Trace struct {
 	Kind string // "unit", "file", "component", "data", "mount", "network", "note", "lock", "container"
 	Name string
@@ -91,7 +90,7 @@ type Trace struct {
 
 func (t Trace) String() string { return t.Kind + " " + t.Name }
 
-// State is how many traces there are of each kind, as a plan has it; nil is none.
+// State returns the number of traces by kind as a plan state, or nil if there are none.
 func State(traces []Trace) plan.State {
 	count := map[string]int{}
 	for _, t := range traces {
@@ -107,7 +106,7 @@ func State(traces []Trace) plan.State {
 	return state
 }
 
-// marker begins the lines that part what the script prints.
+// marker starts each section header in the script's output.
 const marker = "@@drover-reset@@ "
 
 // Look lists what a wipe would remove from the host, and which directories it would keep.
@@ -133,11 +132,10 @@ func (h Host) Look(ctx context.Context, r host.Reader) (traces []Trace, kept []s
 	return traces, kept, nil
 }
 
-// wipeLimit is for units that take their time to stop, and for disks that are
-// slow to give up images.
+// wipeLimit allows for units that stop slowly and for deleting images from a slow disk.
 const wipeLimit = 10 * time.Minute
 
-// Wipe removes what drover made, and looks again.
+// Wipe removes what drover installed and verifies that nothing is left.
 func (h Host) Wipe(ctx context.Context, w host.Writer) error {
 	_, err := w.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(h.script("# drover reset", "wipe")), Limit: wipeLimit})
 	if err != nil {
@@ -145,9 +143,9 @@ func (h Host) Wipe(ctx context.Context, w host.Writer) error {
 	}
 	left, _, err := h.Look(ctx, w)
 	if err != nil {
-		return fmt.Errorf("it was reset, but looking again failed: %w", err)
+		return fmt.Errorf("it was reset, but the result could not be verified: %w", err)
 	}
-	// The lock that this is done under is still there; see Forget.
+	// This run still holds the lock. Forget removes its files.
 	left = slices.DeleteFunc(left, func(t Trace) bool { return t.Kind == "lock" })
 	if len(left) > 0 {
 		return fmt.Errorf("%s: it was reset, but this is still there: %s", h.Name, join(left))
@@ -155,8 +153,7 @@ func (h Host) Wipe(ctx context.Context, w host.Writer) error {
 	return nil
 }
 
-// Forget removes what the fleet's lock keeps on a host, when nothing else of
-// drover's is there any more.
+// Forget removes the lock, epoch and history files from a host. Call it after Wipe.
 func Forget(ctx context.Context, c lock.Conn) error {
 	res, err := c.RunUnfenced(ctx, host.Cmd{Argv: []string{"sh", "-c", forget, "drover-forget"}})
 	if err == nil && res.Exit != 0 {
@@ -189,12 +186,12 @@ func (h Host) script(name, end string) string {
 		host.Quote(strings.Join(h.dirs(), "\n")), host.Quote(strings.Join(networks, " ")), functions, end)
 }
 
-// shared are directories that are the system's, whatever is in them.
-var shared = []string{
+// systemDirs lists system directories, which are never removed.
+var systemDirs = []string{
 	"/", "/etc", "/etc/sysctl.d", "/etc/modules-load.d", "/opt", "/run", "/run/netns", "/var", "/var/lib", "/var/log",
 }
 
-// dirs are directories that go when nothing is left in them, innermost first.
+// dirs returns the directories to remove if they are empty, innermost first.
 func (h Host) dirs() []string {
 	seen := map[string]bool{}
 	made := []string{
@@ -206,7 +203,7 @@ func (h Host) dirs() []string {
 		made = append(made, manifests.EtcdDataDir+"/x", manifests.AuditLogPath)
 	}
 	for _, f := range slices.Concat(h.Files, made) {
-		for d := path.Dir(f); !slices.Contains(shared, d); d = path.Dir(d) {
+		for d := path.Dir(f); !slices.Contains(systemDirs, d); d = path.Dir(d) {
 			seen[d] = true
 		}
 	}
@@ -215,6 +212,6 @@ func (h Host) dirs() []string {
 		out = append(out, d)
 	}
 	slices.Sort(out)
-	slices.Reverse(out) // what is inside sorts after what it is in
+	slices.Reverse(out) // children before their parents
 	return out
 }

@@ -12,12 +12,11 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// piece is how much of a snapshot is read with one command.
-const piece = 8 << 20
+// chunkSize is how much of a snapshot is read with one command.
+const chunkSize = 8 << 20
 
-// Copy brings a snapshot from its master to a file here, which only its owner can
-// read. It gets its name when all of it has come and is what was verified there; a
-// file that has that name is replaced then, and not before.
+// Copy downloads a snapshot to a local file with mode 0600. An existing file is replaced only after the size and digest of the
+// download have been verified.
 func Copy(ctx context.Context, master host.Reader, t Taken, to string) (err error) {
 	out, err := os.CreateTemp(filepath.Dir(to), ".drover-snapshot-*") // 0600
 	if err != nil {
@@ -31,7 +30,7 @@ func Copy(ctx context.Context, master host.Reader, t Taken, to string) (err erro
 	}()
 	sum := sha256.New()
 	for at := int64(0); at < t.Size; {
-		part, err := readPiece(ctx, master, t.Path, at)
+		part, err := readChunk(ctx, master, t.Path, at)
 		if err != nil {
 			return err
 		}
@@ -45,7 +44,7 @@ func Copy(ctx context.Context, master host.Reader, t Taken, to string) (err erro
 		at += int64(len(part))
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); got != t.SHA256 {
-		return fmt.Errorf("%s: what came of %s has the digest %s, not %s", t.Host, t.Path, got, t.SHA256)
+		return fmt.Errorf("%s: the copy of %s has the digest %s, not %s", t.Host, t.Path, got, t.SHA256)
 	}
 	if err := out.Sync(); err != nil {
 		return err
@@ -56,11 +55,11 @@ func Copy(ctx context.Context, master host.Reader, t Taken, to string) (err erro
 	return os.Rename(out.Name(), to)
 }
 
-// readPiece reads a piece of a file.
-func readPiece(ctx context.Context, master host.Reader, path string, at int64) ([]byte, error) {
+// readChunk reads a piece of a file.
+func readChunk(ctx context.Context, master host.Reader, path string, at int64) ([]byte, error) {
 	res, err := master.Probe(ctx, host.Cmd{Argv: []string{
 		"sh", "-c", `: drover-etcd-snapshot-read
-tail -c "+$2" -- "$1" | head -c "$3"`, "drover-etcd-snapshot-read", path, strconv.FormatInt(at+1, 10), strconv.Itoa(piece),
+tail -c "+$2" -- "$1" | head -c "$3"`, "drover-etcd-snapshot-read", path, strconv.FormatInt(at+1, 10), strconv.Itoa(chunkSize),
 	}})
 	if err == nil && res.Exit != 0 {
 		err = fmt.Errorf("%s: reading %s: exit code %d: %s", master.Name(), path, res.Exit, res.Stderr)

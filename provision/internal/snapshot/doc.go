@@ -1,5 +1,3 @@
-// Package snapshot takes snapshots of etcd: on a master, by that master's own etcd,
-// which has to be part of a quorum. Each is verified before it gets its name, and
-// stays there, for root alone; the newest few are kept. None of it passes through
-// drover's machine unless it is asked to copy one.
+// Package snapshot takes etcd snapshots on a master, whose member must be part of a quorum. Each snapshot is verified before it
+// is renamed into place, and only root can read it. Old snapshots are pruned. The data leaves the master only through Copy.
 package snapshot

@@ -18,8 +18,7 @@ import (
 // Dir is where masters keep snapshots.
 const Dir = "/var/lib/drover/etcd-snapshots"
 
-// What a master keeps: the newest ones, and the first of each of the last days on which any
-// was taken.
+// Retention: a master keeps the newest Keep snapshots, and the first one of each of the last KeepDays days that have any.
 const (
 	Keep     = 5
 	KeepDays = 14
@@ -31,13 +30,13 @@ type Taken struct {
 	Path     string `json:"path"`
 	Size     int64  `json:"size"`
 	SHA256   string `json:"sha256"` // of the file
-	Hash     uint32 `json:"hash"`   // of what it holds, as etcdutl tells it
+	Hash     uint32 `json:"hash"`   // from `etcdutl snapshot status`
 	Revision int64  `json:"revision"`
 	Keys     int    `json:"keys"`
 	Version  string `json:"version,omitempty"` // of etcd's storage
 }
 
-// String tells where it is and what it holds.
+// String returns the snapshot's location, revision and size.
 func (t Taken) String() string {
 	return fmt.Sprintf("%s:%s: revision %d, %d keys, %d bytes", t.Host, t.Path, t.Revision, t.Keys, t.Size)
 }
@@ -48,22 +47,22 @@ var script string
 // limit is how long a snapshot may take: gigabytes, on a disk that etcd uses as well.
 const limit = 10 * time.Minute
 
-// at is where a master has what it takes.
-type at struct{ dir, bin, pki, db, endpoint string }
+// layout holds the paths and the etcd endpoint on a master.
+type layout struct{ dir, bin, pki, db, endpoint string }
 
-func usual() at {
-	return at{
+func defaultLayout() layout {
+	return layout{
 		dir: Dir, bin: "/opt/drover/etcd/current", pki: manifests.PKIDir + "/etcd",
 		db: manifests.EtcdDataDir + "/member/snap/db", endpoint: fmt.Sprintf("https://127.0.0.1:%d", manifests.EtcdClientPort),
 	}
 }
 
-// Take has a master take a snapshot of its etcd.
+// Take takes a snapshot of etcd on a master.
 func Take(ctx context.Context, master host.Writer, now time.Time) (Taken, error) {
-	return take(ctx, master, now, usual())
+	return take(ctx, master, now, defaultLayout())
 }
 
-func take(ctx context.Context, master host.Writer, now time.Time, a at) (Taken, error) {
+func take(ctx context.Context, master host.Writer, now time.Time, a layout) (Taken, error) {
 	name := "etcd-" + now.UTC().Format("20060102T150405.000Z") + ".db"
 	res, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: []string{
 		"sh", "-c", script, "drover-etcd-snapshot", a.dir, name, strconv.Itoa(Keep), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint,
@@ -74,7 +73,7 @@ func take(ctx context.Context, master host.Writer, now time.Time, a at) (Taken, 
 	if err != nil {
 		return Taken{}, err
 	}
-	t, err := read(string(res.Stdout))
+	t, err := parse(string(res.Stdout))
 	if err != nil {
 		return Taken{}, fmt.Errorf("%s: a snapshot of etcd: %w", master.Name(), err)
 	}
@@ -84,8 +83,8 @@ func take(ctx context.Context, master host.Writer, now time.Time, a at) (Taken, 
 
 const marker = "@@drover-snapshot@@ "
 
-// read reads what the script says of a snapshot.
-func read(text string) (Taken, error) {
+// parse parses the output of snapshot.sh.
+func parse(text string) (Taken, error) {
 	var t Taken
 	out, err := host.ParseOutput(marker, text, "status", "file")
 	if err != nil {

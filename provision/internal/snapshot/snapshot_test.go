@@ -93,12 +93,12 @@ func programs(t *testing.T, dir string) {
 }
 
 // begin starts an etcd and returns where it has what a snapshot takes.
-func begin(t *testing.T) (at, *etcdtest.Member) {
+func begin(t *testing.T) (layout, *etcdtest.Member) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("-short leaves out what needs a real etcd")
 	}
-	a := at{dir: filepath.Join(t.TempDir(), "drover", "etcd-snapshots"), bin: t.TempDir(), pki: t.TempDir()}
+	a := layout{dir: filepath.Join(t.TempDir(), "drover", "etcd-snapshots"), bin: t.TempDir(), pki: t.TempDir()}
 	programs(t, a.bin)
 	ca, err := etcdtest.NewCA("test")
 	if err != nil {
@@ -128,7 +128,7 @@ func begin(t *testing.T) (at, *etcdtest.Member) {
 	return a, m
 }
 
-func (a at) ctl(t *testing.T, args ...string) {
+func (a layout) ctl(t *testing.T, args ...string) {
 	t.Helper()
 	c := exec.Command(filepath.Join(a.bin, "etcdctl"), append([]string{"--endpoints=" + a.endpoint, "--cacert=" + a.pki + "/ca.crt",
 		"--cert=" + a.pki + "/healthcheck-client.crt", "--key=" + a.pki + "/healthcheck-client.key"}, args...)...)
@@ -147,7 +147,7 @@ func TestEmpty(t *testing.T) {
 }
 
 // held are the files where snapshots are, those that have no name yet as well.
-func (a at) held(t *testing.T) []string {
+func (a layout) held(t *testing.T) []string {
 	t.Helper()
 	entries, err := os.ReadDir(a.dir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -207,7 +207,7 @@ func TestSnapshotsOfARealEtcd(t *testing.T) {
 
 // oneADay: runs that fail and take a snapshot each push out none from before that day, for two
 // weeks, and nothing that has not a snapshot's own name is deleted.
-func oneADay(t *testing.T, a at) {
+func oneADay(t *testing.T, a layout) {
 	a.dir = t.TempDir()
 	put := func(name string) {
 		if err := os.WriteFile(filepath.Join(a.dir, name), nil, 0o600); err != nil {
@@ -240,7 +240,7 @@ func oneADay(t *testing.T, a at) {
 	}
 }
 
-func copies(t *testing.T, a at, last Taken) {
+func copies(t *testing.T, a layout, last Taken) {
 	m, to := master{shell: "/bin/sh"}, filepath.Join(t.TempDir(), "s.db")
 	if err := os.WriteFile(to, []byte("older"), 0o644); err != nil {
 		t.Fatal(err)
@@ -276,7 +276,7 @@ func copies(t *testing.T, a at, last Taken) {
 }
 
 // broken has etcdctl save something else than a whole snapshot.
-func broken(t *testing.T, a at) {
+func broken(t *testing.T, a layout) {
 	before := len(a.held(t))
 	for what, one := range map[string]struct{ spoil, want string }{
 		"cut off":        {`truncate -s -512 "$f"`, "is not what its digest says"},
@@ -333,13 +333,13 @@ func TestWithoutRoomNoSnapshot(t *testing.T) {
 func TestReadWhatTheScriptSays(t *testing.T) {
 	const whole = "a banner\n@@drover-snapshot@@ status {\"hash\":7,\"revision\":9,\"totalKey\":3,\"totalSize\":20480,\"version\":\"3.6.0\"}\n" +
 		"@@drover-snapshot@@ file 20512 0123456789012345678901234567890123456789012345678901234567890123\n@@drover-snapshot@@ end\n"
-	got, err := read(whole)
+	got, err := parse(whole)
 	want := Taken{Size: 20512, SHA256: "0123456789012345678901234567890123456789012345678901234567890123", Hash: 7, Revision: 9, Keys: 3, Version: "3.6.0"}
 	if err != nil || got != want {
 		t.Errorf("%+v, %v", got, err)
 	}
 	for _, cut := range []string{"", whole[:len(whole)-5], strings.Replace(whole, "9,", "0,", 1), strings.Replace(whole, "{", "", 1), strings.Replace(whole, "file 2", "file x", 1)} {
-		if _, err := read(cut); err == nil {
+		if _, err := parse(cut); err == nil {
 			t.Errorf("no error of %q", cut)
 		}
 	}

@@ -145,7 +145,7 @@ func (r *realHost) attested(t *testing.T, known string) {
 		wantAuthError(t, err, "DIFFERS", "of 5m0s ago")
 	}
 	target := r.target("root", stranger)
-	target.Attested = silent("the fact is 5h0m0s old, and believed for 2h0m0s")
+	target.Attested = silent("the fact is 5h0m0s old, and the maximum age is 2h0m0s")
 	_, err = ssh.Dial(context.Background(), target, bare(t))
 	wantAuthError(t, err, "not known", "5h0m0s old")
 }

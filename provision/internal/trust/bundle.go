@@ -13,16 +13,16 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// Bundle is a cluster's shared secrets, or, for a look, what tells of them without a key. It
-// prints as nothing of them.
+// Bundle holds a cluster's CAs and shared keys. For read-only runs it holds only the CA certificates and the digests of the keys.
+// Printing it reveals nothing.
 type Bundle struct {
 	authorities map[pki.CAName]pki.Authority
 	shared      map[string][]byte // by path on a master
-	digests     map[string]string // of what is not here, by path
-	own         map[pki.CAName]access
+	digests     map[string]string // from the seal file, by path; only in a bundle without keys
+	signed      map[pki.CAName]clientCert
 }
 
-// caValidity is how long an authority lives: renewing one touches everything.
+// caValidity is the lifetime of a CA. It is long because rotating a CA affects every component.
 const caValidity = 10 * 365 * 24 * time.Hour
 
 // Generate makes a new cluster's bundle.
@@ -61,10 +61,10 @@ func Generate(now time.Time) (*Bundle, error) {
 	return b, nil
 }
 
-// ErrIncomplete says that a master does not hold the whole bundle.
+// ErrIncomplete means that a file of the bundle is missing on a master.
 var ErrIncomplete = errors.New("it does not hold all of the cluster's keys")
 
-// Read takes the bundle from a master, in one round trip.
+// Read fetches the bundle, including its keys, from a master in one round trip.
 func Read(ctx context.Context, master host.Reader) (*Bundle, error) {
 	res, err := master.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(Script())})
 	if err != nil {
@@ -80,12 +80,12 @@ func Read(ctx context.Context, master host.Reader) (*Bundle, error) {
 	return b, nil
 }
 
-// Script prints the bundle that a master holds, for Parse.
+// Script returns a script that prints a master's bundle for Parse.
 func Script() string {
 	var script strings.Builder
 	script.WriteString("# drover bundle\nset -e\necho\n")
 	for _, f := range Files() {
-		script.WriteString(tell(f))
+		script.WriteString(printFile(f))
 	}
 	fmt.Fprintf(&script, "echo '%send'\n", marker)
 	return script.String()
@@ -93,14 +93,13 @@ func Script() string {
 
 const marker = "@@drover-bundle@@ "
 
-// tell is the part of a script that prints a file, if there is one. Its last line may lack its
-// end.
-func tell(f pki.File) string {
+// printFile returns the script lines that print a file as a section. The section is empty if the file does not exist.
+func printFile(f pki.File) string {
 	return fmt.Sprintf("echo '%s%s'\n[ ! -f %[2]s ] || cat %[2]s\necho\n", marker, f.Path)
 }
 
-// split reads what a script printed, which has to tell of each of the files.
-func split(text []byte, files []pki.File) (*Bundle, error) {
+// parseFiles parses script output, which must have a section for each of the files.
+func parseFiles(text []byte, files []pki.File) (*Bundle, error) {
 	var paths []string
 	for _, f := range files {
 		paths = append(paths, f.Path)
@@ -109,7 +108,7 @@ func split(text []byte, files []pki.File) (*Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Bundle{authorities: map[pki.CAName]pki.Authority{}, shared: map[string][]byte{}, own: map[pki.CAName]access{}}
+	b := &Bundle{authorities: map[pki.CAName]pki.Authority{}, shared: map[string][]byte{}, signed: map[pki.CAName]clientCert{}}
 	for _, s := range out.Sections {
 		if content := strings.TrimRight(s.Body, "\n"); content != "" {
 			b.shared[s.Name] = []byte(content + "\n")
@@ -118,9 +117,9 @@ func split(text []byte, files []pki.File) (*Bundle, error) {
 	return b, nil
 }
 
-// Parse reads what Script printed. Its errors tell nothing of that.
+// Parse parses the output of Script. Its errors contain no key material.
 func Parse(out []byte) (*Bundle, error) {
-	b, err := split(out, Files())
+	b, err := parseFiles(out, Files())
 	if err != nil {
 		return nil, err
 	}
@@ -157,17 +156,16 @@ func Files() []pki.File {
 	return append(files, pki.ServiceAccountKey(), pki.ServiceAccountPub(), pki.EncryptionFile())
 }
 
-// Authority is one of the authorities.
+// Authority returns the named CA.
 func (b *Bundle) Authority(name pki.CAName) pki.Authority { return b.authorities[name] }
 
-// UID tells the cluster from every other, also of its name: the key ID of its
-// authority, which is no secret.
+// UID returns the key ID of the cluster CA. It distinguishes clusters with the same name and is not secret.
 func (b *Bundle) UID() string { return b.Authority(pki.ClusterCA).Describe().KeyID }
 
-// Content is one of the bundle's files.
+// Content returns the content of one of the bundle's files.
 func (b *Bundle) Content(path string) []byte { return b.shared[path] }
 
-// Digest names one of the bundle's files without telling it.
+// Digest returns the SHA-256 digest of one of the bundle's files.
 func (b *Bundle) Digest(path string) string {
 	if sum, elsewhere := b.digests[path]; elsewhere {
 		return sum
@@ -176,11 +174,11 @@ func (b *Bundle) Digest(path string) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// String tells nothing.
+// String returns a placeholder, so that the keys cannot be printed.
 func (b *Bundle) String() string { return "(the cluster's keys)" }
 
-// Format tells nothing, whatever the verb.
+// Format prints the placeholder for every verb.
 func (b *Bundle) Format(f fmt.State, _ rune) { fmt.Fprint(f, b.String()) }
 
-// MarshalText tells nothing.
+// MarshalText returns the placeholder.
 func (b *Bundle) MarshalText() ([]byte, error) { return []byte(b.String()), nil }

@@ -1,5 +1,4 @@
-// Package trust holds what a cluster's members trust each other by, while a run
-// needs it: the three authorities, the key that signs service account tokens,
-// and the key that encrypts Secrets at rest. They live on the masters only; here
-// they are in memory, read to sign, and never written to this machine's disk.
+// Package trust manages the secrets that a cluster's masters share: the three CAs, the key that signs service account tokens, and
+// the key that encrypts Secrets at rest. They are stored only on the masters. drover holds them in memory during a run and never
+// writes them to the local disk.
 package trust

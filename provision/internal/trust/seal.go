@@ -9,15 +9,14 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// Seal is the file that says that a master holds a whole bundle: it has the
-// digests of the bundle's files, and is written after all of them. Their being
-// there says nothing: two runs that were killed half-way leave some of each. The
-// ending of its name makes the probe bring its text along.
+// Seal returns the file that marks a master's bundle as complete. It lists the digests of the bundle's files and is written last.
+// Checking that the files exist would not be enough: two interrupted runs can leave a mix of two bundles. Its name ends in
+// .drover, so the host probe returns its content.
 func Seal() pki.File {
 	return pki.File{Path: path.Join(pki.Dir, "bundle.drover"), Mode: 0o600, Owner: "root:root"}
 }
 
-// seal makes the bundle's own.
+// seal computes the content of the seal file.
 func (b *Bundle) seal() {
 	var text strings.Builder
 	for _, f := range Files() {
@@ -26,17 +25,16 @@ func (b *Bundle) seal() {
 	b.shared[Seal().Path] = []byte(text.String())
 }
 
-// ErrUnsealed says that a master's keys were never all written, or were written by
-// a drover that did not seal them.
+// ErrUnsealed means that a master has no seal file: its bundle is incomplete, or was written by an older drover.
 var ErrUnsealed = errors.New("it has no " + Seal().Path)
 
-// CheckSeal tells what is wrong with a master's bundle: seal is the text there,
-// and digest tells that of a file, empty when it is not there.
+// CheckSeal verifies a master's files against the content of its seal file. digest returns a file's digest, or "" if the file is
+// missing.
 func CheckSeal(seal string, digest func(path string) string) error {
 	if seal == "" {
 		return ErrUnsealed
 	}
-	sums := listed(seal)
+	sums := parseSeal(seal)
 	for _, f := range Files() {
 		switch have := digest(f.Path); {
 		case have == "":
@@ -48,8 +46,8 @@ func CheckSeal(seal string, digest func(path string) string) error {
 	return nil
 }
 
-// listed are the digests that a seal lists, by path.
-func listed(seal string) map[string]string {
+// parseSeal parses a seal file into digests by path.
+func parseSeal(seal string) map[string]string {
 	sums := map[string]string{}
 	for line := range strings.Lines(seal) {
 		sum, file, _ := strings.Cut(strings.TrimSpace(line), " ")

@@ -1,3 +1,3 @@
-// Package versions knows which versions a cluster has of what it runs: those that an
-// inventory does not write stay as they are, whatever a newer drover takes for a new cluster.
+// Package versions determines which component versions a cluster runs. A version that the inventory does not set stays unchanged,
+// even if a newer drover has a different default.
 package versions

@@ -15,11 +15,11 @@ import (
 	"github.com/droverctl/drover/provision/internal/resource"
 )
 
-// Path is the file on masters that tells the versions of what runs from images. It is written
-// when all of that runs. Its ending makes the probe bring its text along.
+// Path is the file on masters that records the versions of components that run from images. It is written once they all run. Its
+// name ends in .drover, so the host probe returns its content.
 const Path = membership.Dir + "/versions.drover"
 
-// Scope is the file, and the links that name versions.
+// Scope returns the paths to probe: the versions file and each program's "current" symlink.
 func Scope() facts.Scope {
 	s := facts.Scope{Paths: []string{Path}}
 	for _, part := range components(&inventory.Cluster{}) {
@@ -30,7 +30,7 @@ func Scope() facts.Scope {
 	return s
 }
 
-// component is what a cluster runs of which an inventory may set the version.
+// component is a part of the cluster whose version the inventory may set.
 type component struct {
 	name    string // its name in an inventory, and in the file
 	version *string
@@ -57,8 +57,8 @@ func components(c *inventory.Cluster) []component {
 	}
 }
 
-// Text returns the content of the file. A master's membership file has it as well, from its first day on:
-// a bootstrap that was interrupted continues with the versions that it began with.
+// Text returns the content of the versions file. A master's membership file contains it too, so that an interrupted bootstrap
+// continues with the same versions.
 func Text(c *inventory.Cluster) string {
 	var b strings.Builder
 	for _, part := range components(c) {
@@ -69,20 +69,18 @@ func Text(c *inventory.Cluster) string {
 	return b.String()
 }
 
-// Command is what a command may do to versions.
+// Command says which versions a command may change.
 type Command struct {
 	// Upgrades means that it installs the versions that the inventory sets. Other commands leave each
 	// host on its version.
 	Upgrades bool
-	// SomeHosts means that it is about some hosts, so that it does not change what runs from images on all.
+	// SomeHosts means that it is limited to some hosts, and therefore does not change cluster-wide images.
 	SomeHosts bool
 }
 
-// Keep returns the inventory with the versions that a command is to install: those of the inventory that
-// the command may change, and for all others those of most hosts. It returns c itself if there is no
-// cluster yet or nothing differs. An error among the problems means that as many hosts have one version as
-// another, and that the inventory does not say which is wanted. Warnings say which versions wait for another
-// command.
+// Keep returns the inventory with the versions that a command must install. A version that the command may not change, or that
+// the inventory does not set, is the one that most hosts have. It returns c itself if there is no cluster yet or nothing differs.
+// A tie between versions that the inventory does not resolve is an error. Warnings list the versions that need another command.
 func Keep(c *inventory.Cluster, seen map[string]facts.Snapshot, command Command) (*inventory.Cluster, diag.Problems) {
 	members := membersOf(c, seen)
 	if len(members) == 0 {
@@ -228,12 +226,12 @@ func most(members []facts.Snapshot, part component) (version, other string) {
 
 func (part component) link() string { return resource.OptDir + "/" + part.program + "/current" }
 
-// on returns the version that a member has; "" if it has none, or does not tell.
+// on returns the version on a member, or "" if it is unknown.
 func (part component) on(m facts.Snapshot) string {
 	if has := m.Files[part.link()].Link; part.program != "" && has != "" {
 		return has
 	}
-	for _, path := range []string{Path, membership.Path} { // the membership file is of the first day
+	for _, path := range []string{Path, membership.Path} { // the membership file has the versions of the bootstrap
 		for line := range strings.Lines(m.Texts[path]) {
 			if name, version, _ := strings.Cut(strings.TrimSpace(line), "="); name == part.name {
 				return version

@@ -13,29 +13,29 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// waysIn are what drover itself shows to a cluster, by the authority that signs it.
-var waysIn = []struct {
+// clientCerts lists drover's own client certificates and the CA that signs each.
+var clientCerts = []struct {
 	ca   pki.CAName
 	leaf func() pki.Leaf
 }{{pki.ClusterCA, pki.AdminLeaf}, {pki.EtcdCA, pki.EtcdAdminLeaf}}
 
-// Request asks a master for what a look at its cluster takes: certificates, the keys'
-// digests, and signatures for drover's own certificates. No key leaves the master.
+// Request asks a master for what a read-only run needs: the CA certificates, the digests of the keys, and signatures for drover's
+// client certificates. No key leaves the master.
 type Request struct {
 	drafts map[pki.CAName]pki.Draft
 	until  time.Time
 }
 
-// NewRequest makes drover's own certificates, not signed yet.
+// NewRequest creates drover's client certificates, still unsigned.
 func NewRequest(now time.Time) (*Request, error) {
-	r := &Request{drafts: map[pki.CAName]pki.Draft{}, until: now.Add(lookValidity)}
-	for _, o := range waysIn {
+	r := &Request{drafts: map[pki.CAName]pki.Draft{}, until: now.Add(remoteSignedValidity)}
+	for _, o := range clientCerts {
 		for _, ca := range pki.CAs() {
 			if ca.Name != o.ca {
 				continue
 			}
 			leaf := o.leaf()
-			leaf.Validity = lookValidity
+			leaf.Validity = remoteSignedValidity
 			draft, err := pki.NewDraft(ca.CommonName, leaf, now)
 			if err != nil {
 				return nil, err
@@ -46,16 +46,16 @@ func NewRequest(now time.Time) (*Request, error) {
 	return r, nil
 }
 
-// lookValidity is how long drover's own certificates are good that a master has signed: a look
-// makes no others, and may wait for an answer, or for pods to end, for hours.
-const lookValidity = 12 * time.Hour
+// remoteSignedValidity is the lifetime of client certificates that a master signs. They cannot be renewed during a run, which may wait
+// hours for approval or for pods to terminate.
+const remoteSignedValidity = 12 * time.Hour
 
-// Script is what the master runs. Only openssl reads a key, there.
+// Script returns the script for the master. Only openssl on the master reads the CA keys.
 func (r *Request) Script() string {
 	var script strings.Builder
 	script.WriteString("# drover trust\necho\n")
-	for _, f := range public() {
-		script.WriteString(tell(f))
+	for _, f := range publicFiles() {
+		script.WriteString(printFile(f))
 	}
 	for _, ca := range pki.CAs() {
 		if draft, ok := r.drafts[ca.Name]; ok {
@@ -67,8 +67,8 @@ func (r *Request) Script() string {
 	return script.String()
 }
 
-// public are the files that hold no secret.
-func public() []pki.File {
+// publicFiles returns the bundle's files that are not secret.
+func publicFiles() []pki.File {
 	var files []pki.File
 	for _, ca := range pki.CAs() {
 		files = append(files, ca.Cert)
@@ -80,7 +80,7 @@ func signature(ca pki.CAName) string { return "signature-of-" + string(ca) }
 
 // Parse reads what Script printed: a bundle without keys.
 func (r *Request) Parse(out []byte) (*Bundle, error) {
-	b, err := split(out, public())
+	b, err := parseFiles(out, publicFiles())
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (r *Request) Parse(out []byte) (*Bundle, error) {
 	if seal == "" {
 		return nil, ErrUnsealed
 	}
-	b.digests = listed(seal)
+	b.digests = parseSeal(seal)
 	for _, ca := range pki.CAs() {
 		cert, err := pki.ParseCertificate(b.shared[ca.Cert.Path])
 		if err != nil {
@@ -108,11 +108,11 @@ func (r *Request) Parse(out []byte) (*Bundle, error) {
 		if len(signed) == 0 {
 			return nil, fmt.Errorf("nothing was signed with %s: is openssl installed?", ca.Key.Path)
 		}
-		a := access{until: r.until}
+		a := clientCert{until: r.until}
 		if a.cert, a.key, err = draft.Signed(signed, cert); err != nil {
 			return nil, err
 		}
-		b.own[ca.Name] = a
+		b.signed[ca.Name] = a
 	}
 	return b, nil
 }
@@ -134,29 +134,29 @@ func Look(ctx context.Context, master host.Reader, now time.Time) (*Bundle, erro
 	return b, nil
 }
 
-// access is a client certificate of drover's own, with its key.
-type access struct {
+// clientCert is one of drover's client certificates, with its key.
+type clientCert struct {
 	cert, key []byte
 	until     time.Time
 }
 
-// Access is a client certificate for drover itself by one of the authorities, with its key.
-// Without the authority's key it is the one that a master has signed for this look.
+// Access returns a client certificate and key for drover from the given CA. With the CA's key it issues a new one; otherwise it
+// returns the one that a master signed.
 func (b *Bundle) Access(by pki.CAName, now time.Time) (cert, key []byte, err error) {
-	for _, o := range waysIn {
+	for _, o := range clientCerts {
 		if a := b.Authority(by); o.ca == by && a.Key.IsSet() {
 			return a.Issue(o.leaf(), now)
 		}
 	}
-	a, ok := b.own[by]
+	a, ok := b.signed[by]
 	if !ok {
 		return nil, nil, errors.New("no master has signed a certificate for it")
 	}
 	if !now.Before(a.until) {
-		return nil, nil, errors.New("the certificate for it has ended: run it again")
+		return nil, nil, errors.New("the certificate for it has expired: run it again")
 	}
 	return a.cert, a.key, nil
 }
 
-// HasKeys reports whether the authorities can sign here.
+// HasKeys reports whether the bundle contains the CA keys.
 func (b *Bundle) HasKeys() bool { return b.Authority(pki.ClusterCA).Key.IsSet() }
