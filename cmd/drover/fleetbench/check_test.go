@@ -133,7 +133,7 @@ func TestACheckWritesNothing(t *testing.T) {
 	}
 	f.Host("kube-node-2").Server.Vanish(true)
 	same("a host is away", func() {
-		if out, code := check(); code != 69 || !strings.Contains(out, "kube-node-2 could not be looked at: ") {
+		if out, code := check(); code != 69 || !strings.Contains(out, "kube-node-2 could not be probed: ") {
 			t.Errorf("exit %d, says:\n%s", code, out)
 		}
 	})
@@ -145,7 +145,7 @@ func TestACheckOfWhatIsNotThere(t *testing.T) {
 	f := fleettest.New(t, drover, fleettest.Config{Masters: 1, Nodes: 1})
 	findable(t, f)
 	before := dumps(f)
-	if out, code := puppetRuns(f, "check"); code != 2 || strings.Count(out, "\n") > 20 || !strings.Contains(out, "things are not as the inventory says") {
+	if out, code := puppetRuns(f, "check"); code != 2 || strings.Count(out, "\n") > 20 || !strings.Contains(out, "resources differ from the inventory") {
 		t.Errorf("exit %d, says:\n%s", code, out)
 	}
 	f.Host("kube-master-1").Server.Vanish(true)

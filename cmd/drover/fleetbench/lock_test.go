@@ -94,7 +94,7 @@ func TestOneApplyAtATime(t *testing.T) {
 		t.Run(fmt.Sprint(masters), func(t *testing.T) {
 			t.Parallel()
 			f := fleettest.New(t, drover, fleettest.Config{Masters: masters, Nodes: 1})
-			if out, code := invoke(f, "lock", "show"); code != 0 || !strings.HasPrefix(out, "free: nobody has held it yet") {
+			if out, code := invoke(f, "lock", "show"); code != 0 || !strings.HasPrefix(out, "free: it was never held") {
 				t.Errorf("before any: exit %d\n%s", code, out)
 			}
 			h := hold(t, f)

@@ -44,7 +44,7 @@ func TestStatusShowsWhatItCanSee(t *testing.T) {
 			"use `drover node replace kube-master-2`", "\nkube-master-2  master  Ready  0 of ", "\netcd          2 of 3 members"), "drover apply"},
 		{"a host of another cluster", func() {
 			put(t, f.Host("kube-master-2"), "/var/lib/drover/cluster.drover")
-		}, 2, append(rows, `kube-master-2 belongs to the cluster "", not to "fleet"`, "things are as it says"), "drover apply"},
+		}, 2, append(rows, `kube-master-2 belongs to the cluster "", not to "fleet"`, "resources match"), "drover apply"},
 		{"no quorum, and a master that lost its disk", func() {
 			f.Replace("kube-master-2")
 			f.StopEtcd("kube-master-3")
@@ -63,7 +63,7 @@ func TestStatusShowsWhatItCanSee(t *testing.T) {
 			for _, name := range []string{"kube-master-1", "kube-master-2", "kube-master-3"} {
 				f.PowerOff(name)
 			}
-		}, 69, []string{"\nkube-master-1  master  not known  AWAY", "\nkube-node-1    node    not known  ",
+		}, 69, []string{"\nkube-master-1  master  not known  UNREACHABLE", "\nkube-node-1    node    not known  ",
 			"the cluster \"fleet\" exists, as kube-node-1 tells, but its masters cannot be asked"}, "API: "},
 	} {
 		t.Run(c.name, func(t *testing.T) {

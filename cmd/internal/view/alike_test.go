@@ -50,7 +50,7 @@ cluster
   + object:ConfigMap c3000
   + object:ConfigMap c4000
 
-5006 to create, 9998 to update; 0 of 15004 things are as the inventory says.
+5006 to create, 9998 to update; 0 of 15004 resources match the inventory.
 `
 	if out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", out.String(), want)

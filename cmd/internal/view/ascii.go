@@ -7,10 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// ASCII is a writer of whose text nothing but ASCII gets to the one below. What a
-// program says that Puppet runs, Puppet takes apart in the encoding of its own locale;
-// an agent that is a service often has none, and then any other character is its error
-// ("invalid byte sequence in US-ASCII"), in place of all that was to be said.
+// ASCII returns a writer that replaces all non-ASCII characters. Puppet parses a command's output in the
+// encoding of its own locale. An agent that runs as a service often has none, and then reports "invalid
+// byte sequence in US-ASCII" instead of the output.
 func ASCII(to io.Writer) io.Writer { return &ascii{to: to} }
 
 type ascii struct {
@@ -19,14 +18,14 @@ type ascii struct {
 	rest []byte // the beginning of a character whose end has not been written yet
 }
 
-// inASCII is what stands for characters that drover itself uses. There is no quote and no
-// backslash among them: they stand in JSON's texts as well.
+// inASCII has replacements for the characters that drover itself uses. None contains a double quote or a
+// backslash, so they are safe inside JSON strings.
 var inASCII = map[rune]string{
 	'…': "...", '→': "->", '×': "x", '−': "-", '–': "-", '—': "-", '·': "-", '±': "+-", '÷': "/", '≤': "<=", '≥': ">=",
 	'Σ': "sum of", '⌊': "floor(", '⌋': ")", '⌈': "ceil(", '⌉': ")", 'µ': "u", 'μ': "u", '“': "'", '”': "'", '„': "'", '‘': "'", '’': "'", '●': "*",
 }
 
-// Write is for others' text as well, which may be in no encoding at all.
+// Write also accepts invalid UTF-8, which the output of hosts may contain.
 func (a *ascii) Write(p []byte) (int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -8,8 +8,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// BGP shows every session with a BIG-IP from both ends, and those among the
-// hosts in numbers.
+// BGP shows both ends of each session with a BIG-IP, and counts the sessions between hosts.
 func (v View) BGP(s provision.BGPStatus, f Format) error {
 	if f == JSON {
 		return v.json(s)
@@ -95,7 +94,7 @@ func bigIPEnd(f5 provision.BigIPStatus, s provision.BGPSession) string {
 	return oneEnd(s.AtBigIP, "for")
 }
 
-// oneEnd is a session as one end tells it: hosts say "since" when it is up, BIG-IPs "for" how long.
+// oneEnd formats one end of a session. Hosts report "since" when it is up, BIG-IPs "for" how long.
 func oneEnd(e *provision.BGPEnd, word string) string {
 	if e.Up() {
 		prefixes := "prefixes"

@@ -13,12 +13,12 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// board is what a live view shows: the hosts, what each is at, and how far all is.
+// board is the state of the live progress display: a row per host, and the total progress.
 type board struct {
 	start    time.Time
-	hosts    []*row // in the order of the plan, or in which they are met
+	hosts    []*row // in the order of the plan, or of their first events
 	byName   map[string]*row
-	verb     string // what is done to hosts as a whole; "" for the changes of a plan
+	verb     string // the activity on whole hosts; "" if the board shows the changes of a plan
 	stopping bool
 }
 
@@ -26,9 +26,9 @@ type board struct {
 type row struct {
 	name                         string
 	total, done, failed, skipped int
-	at                           []step // the one that is longest at it first
+	at                           []step // running changes, oldest first
 	trouble                      string // what failed first, and why
-	ended                        bool   // what is done to it as a whole
+	ended                        bool   // the activity on the whole host has ended
 }
 
 // step is a change that is under way.
@@ -38,7 +38,7 @@ type step struct {
 	waiting string
 }
 
-// changesBoard is of the changes of a plan.
+// changesBoard returns a board for the changes of a plan.
 func changesBoard(start time.Time, pending []plan.Change) *board {
 	b := &board{start: start, byName: map[string]*row{}}
 	for _, c := range pending {
@@ -47,7 +47,7 @@ func changesBoard(start time.Time, pending []plan.Change) *board {
 	return b
 }
 
-// hostsBoard is of something that is done to hosts as a whole.
+// hostsBoard returns a board for one activity per host, such as the probe.
 func hostsBoard(start time.Time, verb string, hosts []string) *board {
 	b := &board{start: start, byName: map[string]*row{}, verb: verb}
 	for _, name := range hosts {
@@ -80,7 +80,7 @@ func (b *board) event(e report.Event) {
 		r.at = append(r.at, step{id: e.ID, since: e.Time})
 		return
 	case report.Waiting:
-		if i < 0 { // a condition that was met before is looked at again
+		if i < 0 { // a condition that was already met is checked again
 			r.at, i = append(r.at, step{id: e.ID, since: e.Time}), len(r.at)
 		}
 		r.at[i].waiting = firstLine(e.Text)
@@ -111,7 +111,7 @@ func firstLine(s string) string {
 	return strings.ReplaceAll(line, "\t", " ")
 }
 
-// The colors, where there are any.
+// ANSI colors.
 const (
 	red    = "\x1b[31m"
 	green  = "\x1b[32m"
@@ -123,8 +123,7 @@ const (
 // them, so that it never scrolls out of reach.
 const spare = 2
 
-// frame is the board as lines that are narrower than the screen and fewer than
-// its lines.
+// frame renders the board so that it fits on the screen.
 func (b *board) frame(now time.Time, width, height int, color bool) []string {
 	rows := b.rows(max(0, height-spare-1))
 	lines := []string{b.head(now, width)}
@@ -146,7 +145,7 @@ func (b *board) frame(now time.Time, width, height int, color bool) []string {
 	return lines[:min(len(lines), max(1, height-spare))]
 }
 
-// rows are the hosts that get a line: all where they fit, else those at work.
+// rows returns the hosts that get a line: all if they fit, otherwise those with running changes.
 func (b *board) rows(room int) []*row {
 	if len(b.hosts) <= room && b.verb == "" {
 		return b.hosts
@@ -163,7 +162,7 @@ func (b *board) rows(room int) []*row {
 	return working[:min(len(working), max(0, room))]
 }
 
-// head says how far all is.
+// head returns the line with the total progress.
 func (b *board) head(now time.Time, width int) string {
 	all, over, failed := 0, 0, 0
 	for _, r := range b.hosts {
@@ -187,7 +186,7 @@ func (b *board) head(now time.Time, width int) string {
 	}
 	text = ansi.Truncate(text, max(1, width-1), "...")
 	if room := min(40, width-len(text)-5); room >= 10 && all > 0 {
-		full := room * min(over, all) / all // a condition that was met before may fail besides
+		full := room * min(over, all) / all // a condition that was not pending may fail, too
 		text += "  [" + strings.Repeat("#", full) + strings.Repeat("-", room-full) + "]"
 	}
 	return text
@@ -198,7 +197,7 @@ func (b *board) machines() []*row {
 	return slices.DeleteFunc(slices.Clone(b.hosts), func(r *row) bool { return r.name == plan.ClusterHost })
 }
 
-// others says how the hosts are that have no line.
+// others returns the line that counts hosts by state when not all have a row.
 func (b *board) others(shown int) string {
 	working, done, failed, idle := 0, 0, 0, 0
 	machines := b.machines()
@@ -223,7 +222,7 @@ func (b *board) others(shown int) string {
 
 func (r *row) over() bool { return r.ended || r.total > 0 && r.done+r.failed+r.skipped >= r.total }
 
-// text is what a host is at.
+// text returns the progress of a host, and its color.
 func (r *row) text(now time.Time) (text, paint string) {
 	if r.total == 0 && len(r.at) > 0 {
 		return seconds(now.Sub(r.at[0].since)), ""
@@ -253,11 +252,11 @@ func (r *row) text(now time.Time) (text, paint string) {
 
 func seconds(d time.Duration) string { return d.Truncate(time.Second).String() }
 
-// mostSummed is up to how many hosts each has a line of the summary.
-const mostSummed = 20
+// maxSummaryRows is the maximum number of host rows in the summary.
+const maxSummaryRows = 20
 
-// summary is what is left of the board: how each host ended, or with many hosts,
-// those that did not end well.
+// summary returns the lines that replace the board at the end: the result of each host or, with many
+// hosts, of the unfinished ones.
 func (b *board) summary(now time.Time, width int) []string {
 	if b.verb != "" {
 		return nil
@@ -270,8 +269,8 @@ func (b *board) summary(now time.Time, width int) []string {
 		}
 	}
 	shown := b.hosts
-	if len(b.hosts) > mostSummed {
-		shown = bad[:min(len(bad), mostSummed)]
+	if len(b.hosts) > maxSummaryRows {
+		shown = bad[:min(len(bad), maxSummaryRows)]
 	}
 	name := 0
 	for _, r := range shown {
@@ -280,7 +279,7 @@ func (b *board) summary(now time.Time, width int) []string {
 	for _, r := range shown {
 		one := *r
 		if one.done == one.total {
-			one.at = nil // what was looked at once more
+			one.at = nil // conditions that were checked again
 		}
 		text, _ := one.text(now)
 		lines = append(lines, ansi.Truncate(fmt.Sprintf("  %-*s  %s", name, ansi.Truncate(r.name, name, "..."), text), max(1, width-1), "..."))

@@ -22,7 +22,7 @@ type capacityReportJSON struct {
 	Growth        *provision.CapacityGrowth `json:"growth,omitempty"`
 }
 
-// Capacity shows what a cluster can hold and must.
+// Capacity shows a capacity report: what the cluster can hold, and what it needs to.
 func (v View) Capacity(r provision.CapacityReport, f Format) error {
 	if f == JSON {
 		return v.json(capacityReportJSON{
@@ -62,7 +62,7 @@ func summaryRows(s provision.CapacitySummary) []string {
 	}
 	of := func(max int) string {
 		if max == 0 {
-			return "" // nobody has told
+			return "" // the inventory sets no limit
 		}
 		return fmt.Sprintf(" of %d", max)
 	}
@@ -120,7 +120,7 @@ func checksText(checks []provision.CapacityCheck) string {
 	return b.String()
 }
 
-// capacityTitle is above checks that do not pass, beside other things.
+// capacityTitle is the heading of capacity problems in the output of other commands.
 const capacityTitle = "\ncapacity (`drover capacity` shows all checks)\n"
 
 func capacityChecksJSON(checks []provision.CapacityCheck) []capacityJSON {
@@ -156,7 +156,7 @@ func (v View) CapacityChecks(rules []provision.CapacityRule, f Format) error {
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
-// tiers are what capacity's tiers look at.
+// tiers describes the input of each tier of the capacity checks.
 var tiers = []string{"the inventory alone", "what the hosts are, and what the cluster's pods ask for", "measurements on the hosts"}
 
 func capacityCounts(checks []provision.CapacityCheck) string {

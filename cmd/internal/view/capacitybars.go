@@ -7,16 +7,15 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// bar is how much of something is taken, with the words that say the same. Its
-// lengths are as SVG has them; an empty one is not drawn.
+// bar is a usage bar of the HTML report, with its caption. The lengths are SVG percentages; an empty one
+// is not drawn.
 type bar struct{ Name, Text, Has, Taken, Over string }
 
-// amounts are what a bar's lengths come of, in one unit. What is taken may be more
-// than there is.
+// amounts are the values of a bar, all in one unit. taken may exceed has.
 type amounts struct{ has, taken, scale int64 }
 
 func newBar(name, text string, a amounts) bar {
-	a.has = max(a.has, 0) // what is kept back may be more than there is
+	a.has = max(a.has, 0) // reservations may exceed the capacity
 	a.scale = max(a.scale, a.has, a.taken, 1)
 	length := func(n int64) string {
 		if n <= 0 {
@@ -27,7 +26,7 @@ func newBar(name, text string, a amounts) bar {
 	return bar{name, text, cmp.Or(length(a.has), "0%"), length(min(a.taken, a.has)), length(a.taken - a.has)}
 }
 
-// bars are those that can be drawn.
+// bars returns the bars that are not nil.
 func bars(all ...*bar) []bar {
 	var out []bar
 	for _, b := range all {
@@ -38,7 +37,7 @@ func bars(all ...*bar) []bar {
 	return out
 }
 
-// share is how much n is of all, in words; it never rounds a shortage away.
+// share formats n as a percentage of all. A shortage is named, so that rounding cannot hide it.
 func share(n, all int64) string {
 	if n > all {
 		return "more than there is"
@@ -46,12 +45,12 @@ func share(n, all int64) string {
 	return percent(n, all)
 }
 
-// percent has a space that no line is broken at.
+// percent formats a percentage with a non-breaking space.
 func percent(n, all int64) string {
 	return fmt.Sprintf("%.0f\u00a0%%", 100*float64(n)/float64(max(all, 1)))
 }
 
-// limited is a bar of what is counted; nil where nobody has told the limit.
+// limited returns the bar of a count against its limit, or nil if no limit is set.
 func limited(name string, n, limit int64, verb string) *bar {
 	if limit == 0 {
 		return nil
@@ -60,7 +59,7 @@ func limited(name string, n, limit int64, verb string) *bar {
 	return &b
 }
 
-// amountBar is a bar of what pods ask for.
+// amountBar returns a bar of the pods' resource requests.
 func amountBar(name string, n, all int64, show func(int64) string) *bar {
 	b := newBar(name, fmt.Sprintf("%s of %s (%s)", show(n), show(all), share(n, all)), amounts{has: all, taken: n})
 	return &b
@@ -72,7 +71,7 @@ type domainSection struct {
 	Rows         []domainRow
 }
 
-// domainRow has bars, or else says why not.
+// domainRow is one failure domain. Why is set if it has no bars.
 type domainRow struct {
 	Name, Hosts, Why string
 	Bars             []bar
@@ -93,15 +92,15 @@ func domainsOf(r provision.CapacityReport) domainSection {
 		}
 	}
 	for _, d := range s.Domains {
-		row := domainRow{Name: cmp.Or(d.Name, "No domain told"), Hosts: count(d.Masters, "master") + ", " + count(d.Nodes, "node")}
+		row := domainRow{Name: cmp.Or(d.Name, "No failure domain"), Hosts: count(d.Masters, "master") + ", " + count(d.Nodes, "node")}
 		switch {
 		case d.Allocatable != nil:
 			row.Hosts += fmt.Sprintf("; room on %s", count(d.Allocatable.Hosts, "host"))
 			row.Bars = domainBars(d, cpu, memory)
 		case r.Tier == 0:
-			row.Why = "What it has was not looked at: tier 0 asks no host."
+			row.Why = "Its resources are unknown: tier 0 contacts no host."
 		default:
-			row.Why = "No host of it that takes ordinary pods has told what it has."
+			row.Why = "No host of it that takes ordinary pods has reported its resources."
 		}
 		out.Rows = append(out.Rows, row)
 	}
@@ -113,7 +112,7 @@ func domainBars(d provision.CapacityDomain, cpu, memory int64) []bar {
 	one := func(name, unit string, scale int64, of func(provision.CapacityRoom) int64, show func(int64) string) bar {
 		has := of(*d.Allocatable)
 		if d.Running == nil {
-			return newBar(name, show(has)+unit+"; no cluster told what is taken", amounts{has: has, scale: scale})
+			return newBar(name, show(has)+unit+"; usage is unknown", amounts{has: has, scale: scale})
 		}
 		n := of(*d.Running)
 		return newBar(name, fmt.Sprintf("%s of %s%s taken (%s)", show(n), show(has), unit, share(n, has)), amounts{has, n, scale})

@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// supposedText is what is supposed of the cluster that is told of.
+// supposedText lists the what-if assumptions of a report.
 func supposedText(supposed []string) string {
 	if len(supposed) == 0 {
 		return ""
@@ -15,7 +15,7 @@ func supposedText(supposed []string) string {
 	return "supposed: " + strings.Join(supposed, "\n          ") + "\n\n"
 }
 
-// fitText is what finds a place, and of each declared workload how many more would.
+// fitText shows how many pods can be scheduled, and how many more of each declared workload could be.
 func fitText(s provision.CapacitySummary) string {
 	var b strings.Builder
 	if f := s.DeclaredFit; f != nil {
@@ -58,7 +58,7 @@ func placedText(f *provision.CapacityFit) string {
 		}
 	}
 	if f.Unseen > 0 {
-		text += fmt.Sprintf("; %s not looked at", count(f.Unseen, "host"))
+		text += fmt.Sprintf("; %s not probed", count(f.Unseen, "host"))
 	}
 	return text
 }

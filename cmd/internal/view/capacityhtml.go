@@ -18,13 +18,13 @@ import (
 //go:embed capacitypage/*.html
 var capacityFiles embed.FS
 
-// Made is when and by which drover a page was made: it outlives the run.
+// Made records when and by which version of drover a page was generated.
 type Made struct {
 	At      time.Time
 	Version string
 }
 
-// capacityPage is a capacity report in words and lengths, a field a section.
+// capacityPage is the data of the HTML template, with one field per section.
 type capacityPage struct {
 	Made
 	Cluster, TierText, Counts string
@@ -44,31 +44,31 @@ type capacityVerdict struct {
 	Text   string
 }
 
-// note is what limits what the report says. On is whom it is about, and may be empty.
+// note is a limitation of the report. On is the host or file position that it concerns, and may be empty.
 type note struct{ On, Text, Fix string }
 
-// fact is something that a cluster has.
+// fact is a row of the summary section.
 type fact struct {
 	Name, Text string
 	Bars       []bar
 }
 
-// checkCard is a check, told once of all that it is the same of.
+// checkCard is the result of a check, with all subjects that have the same result.
 type checkCard struct {
 	provision.CapacityCheck
 	On, At string
 }
 
-// Bad says whether it is to be read first.
+// Bad reports whether the check did not pass.
 func (c checkCard) Bad() bool { return c.Status != provision.CapacityPass }
 
-// CapacityHTML shows what a cluster can hold and must as a page that stands alone.
+// CapacityHTML writes a capacity report as a self-contained HTML page.
 func (v View) CapacityHTML(r provision.CapacityReport, made Made) error {
 	t, err := template.ParseFS(capacityFiles, "capacitypage/*.html")
 	if err != nil {
 		return err
 	}
-	var b strings.Builder // a page that is cut off would look whole
+	var b strings.Builder // buffered, because a truncated page would seem complete
 	if err := t.ExecuteTemplate(&b, "page", v.capacityPage(r, made)); err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (v View) cleanAll(texts []string) []string {
 	return out
 }
 
-// judgement says no more than was looked at, and of no other cluster than was.
+// judgement returns the overall result. It says so if data was missing or the report rests on assumptions.
 func judgement(r provision.CapacityReport) capacityVerdict {
 	counts := map[provision.CapacityStatus]int{}
 	for _, c := range r.Checks {
@@ -126,14 +126,14 @@ func judgement(r provision.CapacityReport) capacityVerdict {
 		out.Text = "Supposed: " + strings.ToLower(out.Text[:1]) + out.Text[1:]
 	}
 	if n := len(r.Away); n > 0 {
-		out.Text += fmt.Sprintf(" Not all was looked at: %s could not be asked.", count(n, "host"))
+		out.Text += fmt.Sprintf(" The report is incomplete: %s could not be asked.", count(n, "host"))
 	} else if len(r.Warnings) > 0 {
-		out.Text += " Not all was looked at."
+		out.Text += " The report is incomplete."
 	}
 	return out
 }
 
-// unknown is what the report could not tell, and what is wrong with waivers.
+// unknown lists the data that the report lacks, and problems with waivers.
 func (v View) unknown(r provision.CapacityReport) []note {
 	var notes []note
 	for _, name := range slices.Sorted(maps.Keys(r.Away)) {
@@ -152,7 +152,7 @@ func (v View) unknown(r provision.CapacityReport) []note {
 	return notes
 }
 
-// facts are the summary's.
+// facts returns the rows of the summary section.
 func facts(s provision.CapacitySummary) []fact {
 	a := s.Addresses
 	all := []fact{
@@ -177,43 +177,44 @@ func facts(s provision.CapacitySummary) []fact {
 	if s.Running != nil {
 		all = append(all, asking("What runs", "pods that are not a DaemonSet's ask", *s.Running, s.Allocatable))
 	}
-	room := fact{Name: "Room for pods", Text: "not known: no host that takes ordinary pods was looked at"}
+	room := fact{Name: "Room for pods", Text: "not known: no host that takes ordinary pods was probed"}
 	if s.Allocatable != nil {
 		room.Text = fmt.Sprintf("%s on %s, without what DaemonSets ask for", roomText(*s.Allocatable), count(s.Allocatable.Hosts, "host"))
 	}
 	return append(all, room)
 }
 
-// domainsText counts the failure domains that are told.
+// domainsText counts the named failure domains, and the hosts without one.
 func domainsText(domains []provision.CapacityDomain) string {
-	n, untold := len(domains), 0
+	n, unassigned := len(domains), 0
 	for _, d := range domains {
 		if d.Name == "" {
-			n, untold = n-1, d.Masters+d.Nodes
+			n, unassigned = n-1, d.Masters+d.Nodes
 		}
 	}
 	text := count(n, "failure domain")
-	if untold > 0 {
-		text += fmt.Sprintf(" (and %s that no domain is told of)", count(untold, "host"))
+	if unassigned > 0 {
+		text += fmt.Sprintf(" (and %s without a failure domain)", count(unassigned, "host"))
 	}
 	return text
 }
 
-// peeringText is for what no bar can show: what has no limit.
+// peeringText describes the counts of a BIG-IP that have no limit, and therefore no bar.
 func peeringText(f5 provision.CapacityPeering) string {
 	var parts []string
 	if f5.MaxPeers == 0 {
-		parts = append(parts, count(f5.Sessions, "BGP session")+", of a number that the inventory does not tell")
+		parts = append(parts, count(f5.Sessions, "BGP session")+" (the inventory sets no limit)")
 	}
 	if f5.MaxRoutes == 0 {
-		parts = append(parts, count(int(f5.Routes), "route")+", of a number that the inventory does not tell")
+		parts = append(parts, count(int(f5.Routes), "route")+" (the inventory sets no limit)")
 	}
 	return strings.Join(parts, "; ")
 }
 
-// asking is what pods ask for, of the room there is, if that is known.
-func asking(name, who string, asks provision.CapacityRoom, room *provision.CapacityRoom) fact {
-	f := fact{Name: name, Text: fmt.Sprintf("%s for %s", who, roomText(asks))}
+// asking returns a row with the pods' requests, and bars against the allocatable resources if those are
+// known.
+func asking(name, subject string, asks provision.CapacityRoom, room *provision.CapacityRoom) fact {
+	f := fact{Name: name, Text: fmt.Sprintf("%s for %s", subject, roomText(asks))}
 	if room != nil {
 		f.Bars = bars(
 			amountBar("CPU", int64(asks.CPU), int64(room.CPU), cpuText),
@@ -229,8 +230,7 @@ func roomText(r provision.CapacityRoom) string {
 
 func cpuText(milli int64) string { return cores(inventory.MilliCPU(milli)) }
 
-// checkCards are the checks, the worst first: what is the same of several hosts is
-// told once, with all their names.
+// checkCards returns the checks, worst first. Equal results of several hosts share a card.
 func (v View) checkCards(checks []provision.CapacityCheck) []checkCard {
 	type same struct{ status, id, measured, threshold, formula, fix, waived string }
 	var cards []checkCard

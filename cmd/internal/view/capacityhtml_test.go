@@ -213,7 +213,7 @@ func TestCapacityHTMLTellsAll(t *testing.T) {
 	for _, w := range []string{
 		"2026-11-29 13:05 CET", "drover v1.2.3", "up to tier 1", "could not be asked: dial tcp", "the waiver of node-swap has expired",
 		"1 check fails", "1 host could not be asked", "12.25 of 38.5 cores taken (32\u00a0%)", "33 of 30 cores taken (more than there is)",
-		"119.0 GiB of 120.0 GiB taken (99\u00a0%)", "2 cores; no cluster told what is taken", "No host of it that takes ordinary pods",
+		"119.0 GiB of 120.0 GiB taken (99\u00a0%)", "2 cores; usage is unknown", "No host of it that takes ordinary pods",
 		"This is not the cluster as it is", "1.5 times the pods that are declared, and that run", "(secret) removed", "Supposed: the cluster cannot hold",
 		"171 of 183 pods find a place in whatever order they come", "1 host of which nothing is known", "120 of 120 pods placed; room for 38 more",
 		"51 of 60 pods placed; room for 2 more", "9 pods lack memory", "Without failure domain esx-01, the worst to lose: 85 pods may find no place.",
@@ -293,7 +293,7 @@ func TestCapacityHTMLSaysWhatFitsIsNotKnown(t *testing.T) {
 	untold := capacityOf()
 	untold.Summary.DeclaredFit.Without = []string{"kube-node-7"} // in no domain, so one by itself
 	for want, r := range map[string]provision.CapacityReport{
-		"It was not looked at: tier 0 asks no host.": early, "no host that takes ordinary pods has told": none, "There is nothing to place": nothing,
+		"Not checked: tier 0 contacts no host.": early, "no host that takes ordinary pods has reported": none, "There is nothing to place": nothing,
 		"none may be lost.": safe, "Without failure domain kube-node-7": untold,
 	} {
 		text := string(page(t, r))

@@ -11,7 +11,8 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// placedGroup is what of some pods finds a place; or else Why that is not known.
+// placedGroup is the result of simulating the scheduling of a set of pods. Why is set if there is no
+// result.
 type placedGroup struct {
 	Name, Text, Why string
 	Bars            []bar
@@ -24,7 +25,7 @@ type workloadRow struct {
 	Bar       bar
 }
 
-// kindsOf are the pods that places are looked for.
+// kindsOf returns the simulated sets of pods: the declared workloads and the running pods.
 func kindsOf(s provision.CapacitySummary) []kindOfPods {
 	var kinds []kindOfPods
 	if s.DeclaredFit != nil {
@@ -46,21 +47,21 @@ type kindOfPods struct {
 	asks provision.CapacityRoom
 }
 
-// unplaced says why nothing was placed that might have been; "" when all was.
+// unplaced says why scheduling was not simulated, or returns "" if it was.
 func unplaced(r provision.CapacityReport) string {
 	s := r.Summary
 	switch {
 	case r.Tier == 0:
-		return "It was not looked at: tier 0 asks no host."
+		return "Not checked: tier 0 contacts no host."
 	case s.DeclaredFit == nil && s.Pods > 0:
-		return "For the declared workloads it is not known: no host that takes ordinary pods has told what it has."
+		return "For the declared workloads it is not known: no host that takes ordinary pods has reported its resources."
 	case s.DeclaredFit == nil && s.RunningFit == nil:
-		return "There is nothing to place: no workload is declared, and no cluster told what runs."
+		return "There is nothing to place: no workload is declared, and the running pods are unknown."
 	}
 	return ""
 }
 
-// fits is what finds a place with all hosts there.
+// fits returns the scheduling results with all hosts available.
 func (v View) fits(r provision.CapacityReport) []placedGroup {
 	var groups []placedGroup
 	if why := unplaced(r); why != "" {
@@ -84,18 +85,17 @@ func (v View) fits(r provision.CapacityReport) []placedGroup {
 	return groups
 }
 
-// roomFor is as long as there is room for the one workload, each of its own length: pods
-// of another are of another size.
+// roomFor returns the bar of one workload. Each has its own scale, because their pods differ in size.
 func roomFor(w provision.CapacityWorkloadFit) bar {
 	text := fmt.Sprintf("%d of %s placed; room for %d more", w.Placed, count(w.Pods, "pod"), w.More)
 	has := w.Pods + w.More
-	if w.Placed < w.Pods { // what is short is not to be hidden by other orders' room
+	if w.Placed < w.Pods { // show the shortage, even if another scheduling order would leave room
 		has = w.Placed
 	}
 	return newBar("Pods", text, amounts{has: int64(has), taken: int64(w.Pods)})
 }
 
-// headroom is what finds a place when the failure domains are lost that leave the least.
+// headroom returns the scheduling results after the worst tolerated loss of failure domains.
 func (v View) headroom(r provision.CapacityReport) []placedGroup {
 	var groups []placedGroup
 	if why := unplaced(r); why != "" {
@@ -142,8 +142,8 @@ func lossText(f *provision.CapacityFit) string {
 	return text + ": all pods find a place."
 }
 
-// roomWithout is what there is when failure domains are lost; nil where that is not known,
-// as of a host that is in no domain and so is one by itself.
+// roomWithout returns the allocatable resources that remain without the lost failure domains. It returns
+// nil if they are unknown, as for a host without a domain, which counts as a domain of its own.
 func roomWithout(s provision.CapacitySummary, lost []string) *provision.CapacityRoom {
 	if s.Allocatable == nil {
 		return nil
@@ -161,13 +161,13 @@ func roomWithout(s provision.CapacitySummary, lost []string) *provision.Capacity
 	return &left
 }
 
-// growthSection is how many nodes can be added, what runs out first at its head.
+// growthSection shows how many nodes can be added, the tightest limit first.
 type growthSection struct {
 	Like string // "" when there is none
 	Rows []limitRow
 }
 
-// limitRow is how many nodes a check bears. With is what Measured is of.
+// limitRow is how many more nodes one check allows. With says for how many nodes Measured was computed.
 type limitRow struct {
 	provision.CapacityLimit
 	Many, With string
@@ -186,7 +186,7 @@ func (v View) growth(g *provision.CapacityGrowth) growthSection {
 		}
 		switch {
 		case l.Never:
-			row.Many, row.With = "Any number", fmt.Sprintf("With %d more, as far as was looked", l.Nodes)
+			row.Many, row.With = "Any number", fmt.Sprintf("With %d more, the most that was tried", l.Nodes)
 		case l.Over:
 			row.Many, row.With = "No more", "It has run out already"
 		default:

@@ -11,17 +11,16 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// What a check tells fits on a screen: mostReasons lines besides the last, among them
-// at most mostCheckedAway of hosts that are away. No reason is longer than
-// longestReason runes.
+// These limits keep the output of check on one screen: maxCheckLines lines before the summary, of which
+// maxCheckUnreachable name unreachable hosts, each with at most maxReasonLength runes.
 const (
-	mostReasons     = 18
-	mostCheckedAway = 6
-	longestReason   = 240
+	maxCheckLines       = 18
+	maxCheckUnreachable = 6
+	maxReasonLength     = 240
 )
 
-// Check tells why a cluster is not known to be as its inventory says, the most
-// important first. Of one that is it tells nothing, but what waits for another command.
+// Check shows how a cluster differs from its inventory and what could not be checked, the most important
+// first. For a cluster that matches, it only mentions a pending upgrade.
 func (v View) Check(r provision.CheckReport) error {
 	if r.Run != nil && r.Same {
 		return v.Line(fmt.Sprintf("%s: not verified, as %s", r.Cluster, v.active(*r.Run)))
@@ -30,13 +29,13 @@ func (v View) Check(r provision.CheckReport) error {
 	for _, why := range r.Unseen {
 		lines = append(lines, "not known: "+why)
 	}
-	lines = append(lines, awayLines(r.Away)...)
+	lines = append(lines, unreachableLines(r.Away)...)
 	lines = append(lines, differing(r.Plan)...)
-	lines = listing.First(lines, mostReasons-len(r.Waiting))
+	lines = listing.First(lines, maxCheckLines-len(r.Waiting))
 	if pending, all := len(r.Plan.Pending()), len(r.Plan.Changes); !r.InSync() {
-		last := fmt.Sprintf("%s: %d of %d things are not as the inventory says", r.Cluster, pending, all)
+		last := fmt.Sprintf("%s: %d of %d resources differ from the inventory", r.Cluster, pending, all)
 		if n := len(r.Away); n > 0 {
-			last += fmt.Sprintf("; %s could not be looked at", count(n, "host"))
+			last += fmt.Sprintf("; %s could not be probed", count(n, "host"))
 		}
 		lines = append(lines, last+"; `drover plan --full` shows all")
 	}
@@ -45,31 +44,30 @@ func (v View) Check(r provision.CheckReport) error {
 		lines = append(lines, fmt.Sprintf("%s: this may change, as %s, of another inventory", r.Cluster, v.active(*r.Run)))
 	}
 	for _, l := range lines {
-		if err := v.Line(shortened(v.told(l))); err != nil {
+		if err := v.Line(shortened(v.inline(l))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// active is who holds the fleet's lock, on one line.
+// active describes the run that holds the cluster lock, on one line.
 func (v View) active(e provision.LockEntry) string {
-	return v.told(fmt.Sprintf("run %s is active: %s (pid %d) runs %q since %s", e.Run, e.Owner, e.PID, e.Reason, e.Since.UTC().Format("2006-01-02T15:04:05Z")))
+	return v.inline(fmt.Sprintf("run %s is active: %s (pid %d) runs %q since %s", e.Run, e.Owner, e.PID, e.Reason, e.Since.UTC().Format("2006-01-02T15:04:05Z")))
 }
 
-func awayLines(away map[string]error) (lines []string) {
+func unreachableLines(away map[string]error) (lines []string) {
 	names := slices.Sorted(maps.Keys(away))
 	for i, name := range names {
-		if i == mostCheckedAway {
-			return append(lines, fmt.Sprintf("%s could not be looked at: %s", count(len(names)-i, "more host"), listed(names[i:])))
+		if i == maxCheckUnreachable {
+			return append(lines, fmt.Sprintf("%s could not be probed: %s", count(len(names)-i, "more host"), listed(names[i:])))
 		}
-		lines = append(lines, fmt.Sprintf("%s could not be looked at: %v", name, away[name]))
+		lines = append(lines, fmt.Sprintf("%s could not be probed: %v", name, away[name]))
 	}
 	return lines
 }
 
-// differing are what of a plan is not as wanted, a line for what is the same on
-// several hosts.
+// differing returns a line per pending change. Equal changes on several hosts share a line.
 func differing(p plan.Plan) []string {
 	type same struct {
 		rank  int
@@ -88,7 +86,7 @@ func differing(p plan.Plan) []string {
 		if c.Action != plan.Create {
 			text += ": " + c.Reason
 		}
-		text = anyDigest(text)
+		text = withoutDigests(text)
 		one := index[text]
 		if one == nil {
 			one = &same{rank: rank(c), text: text}
@@ -100,16 +98,15 @@ func differing(p plan.Plan) []string {
 	slices.SortStableFunc(all, func(a, b *same) int { return a.rank - b.rank })
 	lines := make([]string, len(all))
 	for i, one := range all {
-		lines[i] = fmt.Sprintf("%s: %s", listing.Short(one.hosts, mostAlike), one.text)
+		lines[i] = fmt.Sprintf("%s: %s", listing.Short(one.hosts, maxNamedHosts), one.text)
 	}
 	if unseen > 0 {
-		lines = append(lines, fmt.Sprintf("%s of the cluster cannot be seen now", count(unseen, "thing")))
+		lines = append(lines, fmt.Sprintf("%s of the cluster cannot be seen now", count(unseen, "resource")))
 	}
 	return lines
 }
 
-// rank orders differences: what does not serve, what drover would take away, what is
-// something else, and what is not there yet.
+// rank orders differences by importance: services and conditions, deletions, updates, creations.
 func rank(c plan.Change) int {
 	kind, _, _ := strings.Cut(c.ID.What(), ":")
 	switch {
@@ -124,8 +121,8 @@ func rank(c plan.Change) int {
 }
 
 func shortened(text string) string {
-	if r := []rune(text); len(r) > longestReason {
-		return string(r[:longestReason]) + "…"
+	if r := []rune(text); len(r) > maxReasonLength {
+		return string(r[:maxReasonLength]) + "…"
 	}
 	return text
 }

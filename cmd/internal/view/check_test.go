@@ -61,12 +61,12 @@ func TestACheckTellsTheMostImportantFirst(t *testing.T) {
 		}},
 	}
 	const want = `not known: the API could not be asked: refused and refused
-n9 could not be looked at: no route
+n9 could not be probed: no route
 n1: ~ unit:kubelet: inactive → active
 n1: - file:/etc/b: not wanted
 m1, n1: ~ sysctl:k: it is sha256:…, not sha256:…
 m1: + file:/etc/a
-c: 5 of 6 things are not as the inventory says; 1 host could not be looked at; ` + "`drover plan --full` shows all\n"
+c: 5 of 6 resources differ from the inventory; 1 host could not be probed; ` + "`drover plan --full` shows all\n"
 	if d := cmp.Diff(want, told(t, r)); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
@@ -80,7 +80,7 @@ func TestACheckFitsOnAScreen(t *testing.T) {
 		r.Plan.Changes = append(r.Plan.Changes, change("m1", fmt.Sprintf("file:%d", n), plan.Create, "absent"))
 	}
 	lines := strings.Split(strings.TrimSuffix(told(t, r), "\n"), "\n")
-	if len(lines) != 20 || lines[18] != "and 89 more" || !strings.HasPrefix(lines[19], "c: 100 of 100 things are not as the inventory says; 100 hosts could not be looked at") {
+	if len(lines) != 20 || lines[18] != "and 89 more" || !strings.HasPrefix(lines[19], "c: 100 of 100 resources differ from the inventory; 100 hosts could not be probed") {
 		t.Errorf("%d lines:\n%s", len(lines), strings.Join(lines, "\n"))
 	}
 	for _, l := range lines {

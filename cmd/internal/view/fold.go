@@ -11,9 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// fold is what plain lines tell together of a run with many changes: new things that are
-// the same on several hosts, and small things of one kind. What restarts, removes or
-// interrupts something, what fails and what is waited for has lines of its own.
+// fold groups the progress lines of a long run when there is no live display: the same resource on several
+// hosts, or many small resources of one kind, share a line. Restarts, deletions, failures and waits always
+// get their own lines.
 type fold struct {
 	of map[plan.ID]*batch
 }
@@ -22,20 +22,20 @@ type fold struct {
 type batch struct {
 	name   string // what they have in common
 	action plan.Action
-	one    bool // it is one thing on several hosts
+	one    bool // one resource on several hosts, as opposed to a whole kind
 	all    int
-	left   int // that have not ended
+	left   int // changes that have not ended
 	done   int
-	hosts  map[string]bool  // on which they are done
-	took   time.Duration    // of the one that took longest
-	open   map[plan.ID]bool // that are under way
-	timer  *time.Timer      // after which those are told; nil: none has begun
+	hosts  map[string]bool  // hosts with a finished change
+	took   time.Duration    // duration of the slowest change
+	open   map[plan.ID]bool // running changes
+	timer  *time.Timer      // reports the running changes; nil until the first starts
 }
 
-// longBatch is how long changes that are told together may be silent.
+// longBatch is how long a batch may run before its running changes are reported.
 const longBatch = time.Minute
 
-// begins takes note of a change that is under way. long is called once, if they take long.
+// begins records the start of a change. long is called once if the batch runs for longBatch.
 func (b *batch) begins(id plan.ID, long func()) {
 	b.open[id] = true
 	if b.timer == nil {
@@ -51,7 +51,7 @@ func (b *batch) openHosts() []string {
 	return slices.Sorted(maps.Keys(hosts))
 }
 
-// foldOf settles what is told together of a plan.
+// foldOf assigns the changes of a plan to batches.
 func foldOf(pending []plan.Change) fold {
 	f := fold{of: map[plan.ID]*batch{}}
 	if len(pending) <= fewChanges {
@@ -72,7 +72,7 @@ func foldOf(pending []plan.Change) fold {
 			continue
 		}
 		name, one := c.ID.What(), true
-		if small(kind) && len(kinds[kind]) > someNew {
+		if small(kind) && len(kinds[kind]) > minGroupedCreates {
 			name, one = kind, false
 		}
 		key := string(c.Action) + " " + name
@@ -101,7 +101,7 @@ func quiet(a plan.Action, kind string) bool {
 	return a == plan.Create
 }
 
-// small reports whether there are many things of a kind, of which none is followed by itself.
+// small reports whether resources of a kind are numerous and not worth a line each.
 func small(kind string) bool {
 	switch kind {
 	case "file", "dir", "certificate", "sysctl", "object", "node", "block", "fact":
@@ -110,9 +110,9 @@ func small(kind string) bool {
 	return false
 }
 
-// ended takes note of a change that has ended. told: it is told by its batch and needs no
-// line; text is the batch's line, once it is due.
-func (f fold) ended(e report.Event) (text string, told bool) {
+// ended records the end of a change. covered means that the batch's line includes the change, which needs
+// no line of its own. text is the batch's line after its last change.
+func (f fold) ended(e report.Event) (text string, covered bool) {
 	b := f.of[e.ID]
 	if b == nil || !isEnd(e.Kind) {
 		return "", false
@@ -141,7 +141,7 @@ func isEnd(k report.Kind) bool {
 	return false
 }
 
-// rest are the lines of those batches of which some have not ended.
+// rest returns the lines of partly finished batches.
 func (f fold) rest() []string {
 	var lines []string
 	for _, b := range f.of {

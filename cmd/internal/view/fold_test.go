@@ -197,7 +197,7 @@ func TestOverview(t *testing.T) {
 n1
   ~ sysctl:net
 
-42 to create, 1 to update; 0 of 43 things are as the inventory says.
+42 to create, 1 to update; 0 of 43 resources match the inventory.
 `+"`drover plan --full` shows each change.\n", out.String()); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}

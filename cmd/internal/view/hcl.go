@@ -12,8 +12,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// inventoryHCL writes a cluster as the inventory that, but for secrets, gives
-// the same cluster again. A test holds it to that.
+// inventoryHCL writes a cluster as an inventory that loads to the same cluster, except for secrets.
 func inventoryHCL(c *inventory.Cluster) []byte {
 	f := hclwrite.NewEmptyFile()
 	w := writer{f.Body()}
@@ -62,7 +61,7 @@ func (w writer) cluster(c *inventory.Cluster) {
 	api.set("port", c.API.Port)
 }
 
-// ssh writes what s has beyond all.
+// ssh writes the settings of s that differ from the defaults in all.
 func (w writer) ssh(s, all inventory.SSH) {
 	empty := true
 	set := func(name string, value, other any) {

@@ -2,9 +2,9 @@ package view
 
 import "strings"
 
-// hinted has the commands in a text repeat the flags by which this call found its inventory: to
-// copy one must not lead to another cluster, or to none.
-func (v View) hinted(text string) string {
+// withInventoryFlags adds this invocation's inventory flags to the drover commands that a text suggests, so that a
+// copied command works on the same cluster.
+func (v View) withInventoryFlags(text string) string {
 	const begin = "`drover "
 	if v.Repeat == "" || !strings.Contains(text, begin) {
 		return text

@@ -12,10 +12,10 @@ func TestHintsRepeatTheInventory(t *testing.T) {
 		"run `drover -i prod2 apply`":              "run `drover -i prod2 apply`",
 		"no command":                               "no command",
 	} {
-		if got := v.hinted(text); got != want {
+		if got := v.withInventoryFlags(text); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if got := (View{}).hinted(text); got != text {
+		if got := (View{}).withInventoryFlags(text); got != text {
 			t.Errorf("without a flag: %q", got)
 		}
 	}

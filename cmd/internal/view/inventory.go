@@ -10,7 +10,7 @@ type inventoryJSON struct {
 	Cluster       *inventory.Cluster `json:"cluster"`
 }
 
-// Inventory shows an inventory resolved. As text it is HCL.
+// Inventory shows the resolved inventory, as HCL or JSON.
 func (v View) Inventory(c *inventory.Cluster, f Format) error {
 	if f != JSON {
 		_, err := v.Out.Write(inventoryHCL(c))

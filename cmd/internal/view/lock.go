@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// lockJSON is who holds the fleet's lock.
+// lockJSON is the state of the cluster lock.
 type lockJSON struct {
 	SchemaVersion int              `json:"schema_version"`
 	Cluster       string           `json:"cluster"`
@@ -44,7 +44,7 @@ func claimJSON(e provision.LockEntry) *lockClaimJSON {
 	return &lockClaimJSON{e.Run, e.Epoch, e.Owner, e.PID, e.Reason, e.Since, int(e.Age.Seconds()), int(e.Left.Seconds())}
 }
 
-// Lock shows who holds the fleet's lock.
+// Lock shows the holder of the cluster lock, and the claim on each master.
 func (v View) Lock(s provision.LockState, f Format) error {
 	names := slices.Sorted(maps.Keys(s.Masters))
 	if f == JSON {
@@ -61,20 +61,20 @@ func (v View) Lock(s provision.LockState, f Format) error {
 		return v.json(out)
 	}
 	if len(names) == 0 {
-		return nil // nobody could be asked, as was told
+		return nil // no master was reachable, which was already reported
 	}
 	var b strings.Builder
 	switch {
 	case s.Held:
-		fmt.Fprintf(&b, "held: %s\n", v.told(s.Entry.Describe()))
+		fmt.Fprintf(&b, "held: %s\n", v.inline(s.Entry.Describe()))
 	case s.Claimed():
-		fmt.Fprintf(&b, "claimed, but not on more than half of the masters: %s\n", v.told(s.Entry.Describe()))
+		fmt.Fprintf(&b, "claimed, but not on more than half of the masters: %s\n", v.inline(s.Entry.Describe()))
 	case s.Entry.Run == "":
-		fmt.Fprintln(&b, "free: nobody has held it yet")
+		fmt.Fprintln(&b, "free: it was never held")
 	case s.Entry.Released:
-		fmt.Fprintf(&b, "free: last held by %s, for %q (epoch %d)\n", v.told(s.Entry.Owner), s.Entry.Reason, s.Entry.Epoch)
+		fmt.Fprintf(&b, "free: last held by %s, for %q (epoch %d)\n", v.inline(s.Entry.Owner), s.Entry.Reason, s.Entry.Epoch)
 	default:
-		fmt.Fprintf(&b, "free: the lease of %s, for %q, has ended (epoch %d): that run did not give it back\n", v.told(s.Entry.Owner), s.Entry.Reason, s.Entry.Epoch)
+		fmt.Fprintf(&b, "free: the lease of %s, for %q, has ended (epoch %d): that run did not give it back\n", v.inline(s.Entry.Owner), s.Entry.Reason, s.Entry.Epoch)
 	}
 	if len(names) > 1 {
 		var rows []string
@@ -98,7 +98,7 @@ func claimWords(e provision.LockEntry) string {
 	return fmt.Sprintf("epoch %d, good for %s", e.Epoch, e.Left)
 }
 
-// historyJSON is what the masters remember.
+// historyJSON lists the runs that are recorded on the masters.
 type historyJSON struct {
 	SchemaVersion int             `json:"schema_version"`
 	Runs          []provision.Run `json:"runs"`
@@ -114,7 +114,7 @@ func (v View) History(runs []provision.Run, running string, f Format) error {
 	}
 	var rows []string
 	for _, r := range runs {
-		rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%s", r.Began.Local().Format("2006-01-02 15:04:05"), v.told(r.Owner), v.told(r.Command), v.told(runWords(r, running))))
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%s", r.Began.Local().Format("2006-01-02 15:04:05"), v.inline(r.Owner), v.inline(r.Command), v.inline(runWords(r, running))))
 	}
 	var b strings.Builder
 	table(&b, rows)

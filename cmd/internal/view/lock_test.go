@@ -49,7 +49,7 @@ func TestLock(t *testing.T) {
 	}{
 		"never": {
 			stateOf(false, provision.LockEntry{}, map[string]provision.LockEntry{"m1": {}}),
-			"free: nobody has held it yet\n",
+			"free: it was never held\n",
 		},
 		"given back": {
 			stateOf(false, given, map[string]provision.LockEntry{"m1": given}),

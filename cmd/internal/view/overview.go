@@ -8,20 +8,19 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// fewChanges are as many as people read one by one, before a run and while it works.
+// fewChanges is the number of changes up to which plans and progress list each one.
 const fewChanges = 40
 
-// Overview shows a plan that is about to be carried out. Of a long one it tells once what is the
-// same on several hosts, and new things of one kind in one line. What
-// is changed, restarted or removed always has a line of its own. Many hosts are told by what they
-// have in common. full is the command that shows each change.
+// Overview shows a plan before it is applied. In a long plan, equal changes on several hosts are shown
+// once, and new resources of one kind share a line. Updates, restarts and deletions always have their own
+// lines. full is the command that shows every change.
 func (v View) Overview(p plan.Plan, full string) error {
 	pending := p.Pending()
 	hosts := map[string]bool{}
 	for _, c := range pending {
 		hosts[c.ID.Host()] = true
 	}
-	if len(pending) <= fewChanges || len(hosts) > mostHosts {
+	if len(pending) <= fewChanges || len(hosts) > maxUngroupedHosts {
 		return v.Plan(p, Text)
 	}
 	text := removalsLast(pending, func(b *strings.Builder, changes []plan.Change) {
@@ -38,64 +37,63 @@ func (v View) Overview(p plan.Plan, full string) error {
 	return v.Line(text + "\n" + summary(pending, len(p.Changes)) + "\n" + unseen + "`" + full + "` shows each change." + byHand(p.ByHand))
 }
 
-// thing is a change without the host it is made on.
-type thing struct {
+// entry is a change without its host.
+type entry struct {
 	action                      plan.Action
 	kind, name, reason, details string
 }
 
-// part is what is done on the same hosts.
+// part holds the changes that apply to the same set of hosts.
 type part struct {
-	hosts  []string
-	things []thing
+	hosts   []string
+	entries []entry
 }
 
-// shared groups changes by the hosts that they are made on, in the order in which they
-// are first met.
+// shared groups changes by their sets of hosts, in the order of first appearance.
 func shared(changes []plan.Change) []*part {
-	var things []thing
-	hosts := map[thing][]string{}
+	var entries []entry
+	hosts := map[entry][]string{}
 	for _, c := range changes {
 		if c.Action == plan.Look {
 			continue
 		}
-		t := thing{action: c.Action, details: detailsText(c.Details)}
+		t := entry{action: c.Action, details: detailsText(c.Details)}
 		t.kind, t.name, _ = strings.Cut(c.ID.What(), ":")
 		if c.Action != plan.Create {
-			t.reason = anyDigest(c.Reason)
+			t.reason = withoutDigests(c.Reason)
 		}
 		if hosts[t] == nil {
-			things = append(things, t)
+			entries = append(entries, t)
 		}
 		hosts[t] = append(hosts[t], c.ID.Host())
 	}
 	var parts []*part
 	index := map[string]*part{}
-	for _, t := range things {
+	for _, t := range entries {
 		on := strings.Join(hosts[t], " ")
 		if index[on] == nil {
 			index[on] = &part{hosts: hosts[t]}
 			parts = append(parts, index[on])
 		}
-		index[on].things = append(index[on].things, t)
+		index[on].entries = append(index[on].entries, t)
 	}
 	return parts
 }
 
-// someNew is from how many new things of a kind on they share a line.
-const someNew = 4
+// minGroupedCreates is the number of new resources of one kind from which they share a line.
+const minGroupedCreates = 4
 
 func (p *part) lines() []string {
 	created := map[string][]string{}
-	for _, t := range p.things {
+	for _, t := range p.entries {
 		if t.action == plan.Create {
 			created[t.kind] = append(created[t.kind], t.name)
 		}
 	}
 	var out []string
-	for _, t := range p.things {
+	for _, t := range p.entries {
 		name := t.name
-		if alike := created[t.kind]; t.action == plan.Create && len(alike) >= someNew {
+		if alike := created[t.kind]; t.action == plan.Create && len(alike) >= minGroupedCreates {
 			if name != alike[0] {
 				continue
 			}

@@ -24,12 +24,12 @@ func (v View) Plan(p plan.Plan, format Format) error {
 	}
 	pending := p.Pending()
 	if len(pending) == 0 {
-		return v.Line(fmt.Sprintf("%s: %d things are as the inventory says; nothing to do.", p.Cluster, len(p.Changes)) + byHand(p.ByHand))
+		return v.Line(fmt.Sprintf("%s: %d resources match the inventory; nothing to do.", p.Cluster, len(p.Changes)) + byHand(p.ByHand))
 	}
 	hosts := hostsOf(p.Changes)
 	text := removalsLast(pending, func(b *strings.Builder, changes []plan.Change) {
-		for _, group := range alike(byHost(changes), hosts) {
-			b.WriteString(listing.Short(group.hosts, mostAlike) + "\n" + group.text + "\n")
+		for _, group := range groupHosts(byHost(changes), hosts) {
+			b.WriteString(listing.Short(group.hosts, maxNamedHosts) + "\n" + group.text + "\n")
 		}
 	})
 	return v.Line(text + "\n" + summary(pending, len(p.Changes)) + byHand(p.ByHand))
@@ -70,44 +70,43 @@ func detailsText(d *plan.Details) string {
 	return text
 }
 
-// mostAlike is how many hosts are named that a line or a part of a plan is the same on.
-const mostAlike = 3
+// maxNamedHosts is how many hosts of a group are named.
+const maxNamedHosts = 3
 
-// mostHosts is how many hosts a plan shows one by one, whatever they have in common.
-const mostHosts = 20
+// maxUngroupedHosts is how many hosts a plan shows one by one, whatever they have in common.
+const maxUngroupedHosts = 20
 
-// sameOn is a part of a plan that reads the same on all of its hosts.
-type sameOn struct {
+// hostGroup is a part of a plan that reads the same on all of its hosts.
+type hostGroup struct {
 	hosts []string
 	text  string
 }
 
-// alike shows what is to be done on each host, and where those are many, on those
-// together where it is the same: nobody reads a thousand times that one setting
-// differs. That each has a digest of its own makes no difference then.
-func alike(groups [][]plan.Change, hosts map[string]bool) []sameOn {
-	var out []sameOn
+// groupHosts renders the changes of each host. With more than maxUngroupedHosts, hosts with equal changes are grouped,
+// ignoring the digests in reasons.
+func groupHosts(groups [][]plan.Change, hosts map[string]bool) []hostGroup {
+	var out []hostGroup
 	index := map[string]int{}
 	for _, group := range groups {
-		text := strings.Join(lines(group, hosts, len(groups) > mostHosts), "\n")
+		text := strings.Join(lines(group, hosts, len(groups) > maxUngroupedHosts), "\n")
 		host := group[0].ID.Host()
-		if len(groups) <= mostHosts {
-			out = append(out, sameOn{[]string{host}, text})
+		if len(groups) <= maxUngroupedHosts {
+			out = append(out, hostGroup{[]string{host}, text})
 			continue
 		}
 		i, ok := index[text]
 		if !ok {
 			i = len(out)
 			index[text] = i
-			out = append(out, sameOn{text: text})
+			out = append(out, hostGroup{text: text})
 		}
 		out[i].hosts = append(out[i].hosts, host)
 	}
 	return out
 }
 
-// lines shows a host's changes, a line each. What the cluster holds of every host, as
-// its nodes, shares one where hosts are many.
+// lines renders the changes of one host. In a large cluster, resources that exist once per host, such as
+// Nodes, share a line.
 func lines(changes []plan.Change, hosts map[string]bool, hideDigests bool) []string {
 	type like struct{ mark, kind, reason string }
 	var out []string
@@ -120,20 +119,20 @@ func lines(changes []plan.Change, hosts map[string]bool, hideDigests bool) []str
 		}
 		kind, name, _ := strings.Cut(c.ID.What(), ":")
 		l := like{marks[c.Action], kind, ""}
-		if c.Action != plan.Create { // that a thing to be created is absent goes without saying
+		if c.Action != plan.Create { // the reason would only be "absent"
 			l.reason = ": " + c.Reason
 		}
 		if hideDigests {
-			l.reason = anyDigest(l.reason)
+			l.reason = withoutDigests(l.reason)
 		}
 		l.reason += detailsText(c.Details)
 		n := len(out)
-		if hosts[name] && len(hosts) > mostHosts {
+		if hosts[name] && len(hosts) > maxUngroupedHosts {
 			if len(same[l]) > 0 {
 				n = at[l]
 			}
 			at[l], same[l] = n, append(same[l], name)
-			name = listing.Short(same[l], mostAlike)
+			name = listing.Short(same[l], maxNamedHosts)
 		}
 		line := fmt.Sprintf("  %s %s:%s%s", l.mark, kind, name, l.reason)
 		if n < len(out) {
@@ -143,13 +142,13 @@ func lines(changes []plan.Change, hosts map[string]bool, hideDigests bool) []str
 		}
 	}
 	if unseen > 0 {
-		out = append(out, fmt.Sprintf("  %s %s: cannot be seen now, and may be as wanted", marks[plan.Look], count(unseen, "thing")))
+		out = append(out, fmt.Sprintf("  %s %s: cannot be seen now, and may be as wanted", marks[plan.Look], count(unseen, "resource")))
 	}
 	return out
 }
 
-// anyDigest takes the digests out of a text.
-func anyDigest(text string) string {
+// withoutDigests takes the digests out of a text.
+func withoutDigests(text string) string {
 	parts := strings.Split(text, "sha256:")
 	for i, p := range parts[1:] {
 		parts[i+1] = strings.TrimLeft(p, "0123456789abcdef")
@@ -196,7 +195,7 @@ func summary(pending []plan.Change, all int) string {
 	if n := count[plan.Look]; n > 0 {
 		words = append(words, fmt.Sprintf("%d that cannot be seen now", n))
 	}
-	return fmt.Sprintf("%s; %d of %d things are as the inventory says.", strings.Join(words, ", "), all-len(pending), all)
+	return fmt.Sprintf("%s; %d of %d resources match the inventory.", strings.Join(words, ", "), all-len(pending), all)
 }
 
 func past(a plan.Action) string {
@@ -210,7 +209,7 @@ func past(a plan.Action) string {
 	case plan.Delete:
 		return "deleted"
 	case plan.Look:
-		return "looked at"
+		return "checked"
 	case plan.NoOp:
 	}
 	return string(a)

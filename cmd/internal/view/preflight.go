@@ -18,7 +18,7 @@ type factsJSON struct {
 	Away          map[string]string `json:"away"` // and why
 }
 
-// Facts shows what hosts are; as text, the gist of it.
+// Facts shows the facts of the hosts; the text format has only the main ones.
 func (v View) Facts(s provision.Survey, f Format) error {
 	if f == JSON {
 		return v.json(factsJSON{1, s.Cluster.Name, s.Facts, reasons(s.Away)})
@@ -30,10 +30,10 @@ func (v View) Facts(s provision.Survey, f Format) error {
 			login += " (sudo)"
 		}
 		rows = append(rows, fmt.Sprintf("%s\t%s %s\t%s %s\t%d\t%s\t%s\t%s\t%s\t%s", h.Host, h.OS.ID, h.OS.Version, h.Kernel, h.Arch,
-			h.CPUs, gibibytes(h.Memory), leastFree(h), offset(h.Clock.Offset, h.Clock.Error), login, drove(h)))
+			h.CPUs, gibibytes(h.Memory), leastFree(h), offset(h.Clock.Offset, h.Clock.Error), login, membership(h)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Away)) {
-		rows = append(rows, name+"\tAWAY")
+		rows = append(rows, name+"\tUNREACHABLE")
 	}
 	var b strings.Builder
 	table(&b, rows)
@@ -68,7 +68,7 @@ func offset(d, e time.Duration) string {
 	return fmt.Sprintf("%+.3f ± %.3f s", d.Seconds(), e.Seconds())
 }
 
-func drove(h provision.Facts) string {
+func membership(h provision.Facts) string {
 	switch {
 	case h.Drover.Member:
 		return "member"

@@ -10,22 +10,21 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// Problems tells of problems by their places in the inventory; whether they stop anything
-// is said elsewhere.
+// Problems shows problems with their positions in the inventory.
 func (v View) Problems(ps diag.Problems) {
 	for _, p := range ps {
 		v.problem(p, p.Error())
 	}
 	if v.Log != LogJSON {
 		var b strings.Builder
-		_ = ps.Render(&b) // it takes everything
-		fmt.Fprint(v.Err, v.hinted(b.String()))
+		_ = ps.Render(&b) // a strings.Builder never fails
+		fmt.Fprint(v.Err, v.withInventoryFlags(b.String()))
 	}
 }
 
-// Found tells of problems that a check has found, beside other things.
+// Found shows the problems that a check has found as part of another command.
 func (v View) Found(check string, ps diag.Problems) {
-	for _, p := range together(ps) {
+	for _, p := range groupProblems(ps) {
 		v.problem(p.Problem, p.line(check))
 	}
 	title := "\n"
@@ -37,10 +36,10 @@ func (v View) Found(check string, ps diag.Problems) {
 	}
 }
 
-// Foretold warns of problems that a check would find, and of those for which a command
-// would refuse the plan.
+// Foretold warns about the problems of a plan that is only shown, and marks those for which the command
+// would refuse it.
 func (v View) Foretold(command, check string, ps diag.Problems) {
-	for _, p := range together(ps) {
+	for _, p := range groupProblems(ps) {
 		text := p.line(check)
 		if p.Stops() {
 			text = command + " would refuse this: " + text
@@ -49,7 +48,7 @@ func (v View) Foretold(command, check string, ps diag.Problems) {
 	}
 }
 
-// problem keeps a problem as an event, and shows that where messages are JSON.
+// problem logs a problem as an event. It is only printed if the log format is JSON.
 func (v View) problem(p diag.Problem, text string) {
 	kind := report.Warning
 	if p.Stops() {
@@ -60,7 +59,7 @@ func (v View) problem(p diag.Problem, text string) {
 			text += "; " + more
 		}
 	}
-	v.tell(report.Event{Kind: kind, Host: p.Host, Text: v.clean(text)}, "")
+	v.emit(report.Event{Kind: kind, Host: p.Host, Text: v.clean(text)}, "")
 }
 
 // onHosts is a problem with all hosts that have it.
@@ -69,8 +68,8 @@ type onHosts struct {
 	hosts []string
 }
 
-// together are problems with their hosts: what is the same on several is told once.
-func together(ps diag.Problems) []onHosts {
+// groupProblems groups equal problems of several hosts.
+func groupProblems(ps diag.Problems) []onHosts {
 	type same struct{ outcome, code, text, detail, fix, waived string }
 	var all []onHosts
 	index := map[same]int{}
@@ -81,7 +80,7 @@ func together(ps diag.Problems) []onHosts {
 			i = len(all)
 			index[key], all = i, append(all, onHosts{Problem: p})
 		} else {
-			all[i].Host = "" // it is not of one
+			all[i].Host = "" // it concerns several hosts
 		}
 		if p.Host != "" {
 			all[i].hosts = append(all[i].hosts, p.Host)
@@ -105,13 +104,13 @@ func (p onHosts) line(check string) string {
 // problemsText is a paragraph for each problem.
 func problemsText(ps diag.Problems) string {
 	var b strings.Builder
-	for _, p := range together(ps) {
+	for _, p := range groupProblems(ps) {
 		last := "fix: " + p.Fix
 		if p.Waived != "" {
 			last = "because: " + p.Waived
 		}
 		lines := []string{strings.Trim(p.Code+"  "+listed(p.hosts), " "), p.Text(), p.Detail, last}
-		if p.Source != "" { // it is of the inventory's text
+		if p.Source != "" { // quote the line of the inventory
 			lines = slices.Insert(lines, 2, place(p.At)+": "+strings.TrimSpace(p.Source))
 		}
 		lines = slices.DeleteFunc(lines, func(l string) bool { return l == "" || l == "fix: " })
@@ -120,7 +119,7 @@ func problemsText(ps diag.Problems) string {
 	return b.String()
 }
 
-// outcome is the word by which a problem is found in a text.
+// outcome returns the label of a problem: FAIL, WARN or waived.
 func outcome(p diag.Problem) string {
 	if p.Waived != "" {
 		return "waived"
@@ -128,8 +127,7 @@ func outcome(p diag.Problem) string {
 	return severity(p)
 }
 
-// severity is how checks tell a problem's severity: FAIL keeps a host or a cluster from
-// being changed, WARN does not.
+// severity returns FAIL for a problem that blocks changes, and WARN otherwise.
 func severity(p diag.Problem) string {
 	if p.Severity == diag.Warning {
 		return "WARN"
@@ -187,7 +185,7 @@ func findingsJSON(ps diag.Problems) []finding {
 	return list
 }
 
-// place is where in the inventory something is said; empty when that is not known.
+// place formats a position in the inventory, or returns "" for nil.
 func place(at *diag.Range) string {
 	if at == nil {
 		return ""

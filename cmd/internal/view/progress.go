@@ -29,7 +29,7 @@ func (v View) Progress(p plan.Plan) *Progress {
 	return shown
 }
 
-// Hosts begins to show what is done to hosts as a whole: they are "looked at".
+// Hosts starts to show the progress of one activity per host. verb completes "3 of 5 hosts".
 func (v View) Hosts(verb string, names []string) *Progress {
 	now := time.Now()
 	return v.progress(now, hostsBoard(now, verb, names))
@@ -48,7 +48,7 @@ func (p *Progress) Event(e report.Event) {
 	if p.live == nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.view.tell(e, p.plain(e))
+		p.view.emit(e, p.plain(e))
 		return
 	}
 	text := p.line(e.Time, p.text(e))
@@ -63,7 +63,7 @@ func (p *Progress) Event(e report.Event) {
 	p.live.event(e, text)
 }
 
-// line is a text with its time; no text is no line.
+// line prefixes a text with the elapsed time. An empty text stays empty.
 func (p *Progress) line(at time.Time, text string) string {
 	if text == "" {
 		return ""
@@ -71,8 +71,8 @@ func (p *Progress) line(at time.Time, text string) string {
 	return p.view.clean(fmt.Sprintf("%7.1fs  %s\n", at.Sub(p.start).Seconds(), text))
 }
 
-// plain are the lines that an event is worth where nothing can be drawn: what is the same
-// many times is told once. JSON and the log of the run have every event.
+// plain returns the lines for an event when there is no live display. Repeated events are grouped; the
+// JSON output and the run's log have all of them.
 func (p *Progress) plain(e report.Event) string {
 	if e.Kind == report.Waiting {
 		if p.waits.begins(e, p.fold.of[e.ID] != nil, p.waitsLong) {
@@ -81,20 +81,20 @@ func (p *Progress) plain(e report.Event) string {
 		return ""
 	}
 	text := ""
-	if e.Kind == report.Stopping { // what still ends is told by itself
+	if e.Kind == report.Stopping { // from now on, each change gets its own line
 		text = p.unfold(e.Time)
 	}
 	if b := p.fold.of[e.ID]; b != nil && e.Kind == report.Started {
 		b.begins(e.ID, func() { p.batchLong(b) })
 	}
-	batch, told := p.fold.ended(e)
-	if waited := isEnd(e.Kind) && p.waits.ends(e.ID); waited || !told {
+	batch, covered := p.fold.ended(e)
+	if waited := isEnd(e.Kind) && p.waits.ends(e.ID); waited || !covered {
 		text += p.line(e.Time, p.text(e))
 	}
 	return text + p.line(e.Time, batch)
 }
 
-// batchLong tells of changes that are told together what is still under way.
+// batchLong reports the hosts on which a slow batch is still running.
 func (p *Progress) batchLong(b *batch) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -102,14 +102,14 @@ func (p *Progress) batchLong(b *batch) {
 		return
 	}
 	for id := range b.open {
-		if p.fold.of[id] != b { // each is told by itself since
+		if p.fold.of[id] != b { // grouping has ended
 			return
 		}
 	}
 	fmt.Fprint(p.view.Err, p.line(time.Now(), b.name+"  still under way on "+fitting(b.openHosts())))
 }
 
-// unfold tells what was done so far of what is told together, and ends that.
+// unfold ends the grouping and returns the lines of partly finished batches.
 func (p *Progress) unfold(now time.Time) string {
 	text := ""
 	for _, done := range p.fold.rest() {
@@ -119,11 +119,11 @@ func (p *Progress) unfold(now time.Time) string {
 	return text
 }
 
-// waitsLong tells of a wait that has become a long one.
+// waitsLong reports the latest state of a wait when its timer fires.
 func (p *Progress) waitsLong(w *waiting) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.waits[w.latest.ID] != w || p.view.Log == LogJSON { // it has ended meanwhile; JSON has told it
+	if p.waits[w.latest.ID] != w || p.view.Log == LogJSON { // it has ended, or the JSON log already has the event
 		return
 	}
 	if w.due() {
@@ -131,7 +131,7 @@ func (p *Progress) waitsLong(w *waiting) {
 	}
 }
 
-// Aside leaves the screen to do, which asks the operator something there.
+// Aside hides the live display while do prompts the operator.
 func (p *Progress) Aside(do func()) {
 	if p.live != nil {
 		p.live.step(1)
@@ -140,7 +140,7 @@ func (p *Progress) Aside(do func()) {
 	do()
 }
 
-// Close ends the showing; what comes after it is written below.
+// Close ends the display. Later output appears below it.
 func (p *Progress) Close() {
 	if p.live != nil {
 		p.live.close()
@@ -156,9 +156,7 @@ func (p *Progress) Close() {
 	}
 }
 
-// text is what of an event is worth a line: what was done, what is waited for,
-// what went wrong. That something began, or was skipped because of another's
-// failure, is not.
+// text returns the line for an event, or "" for those that get none, such as a start or a skipped change.
 func (p *Progress) text(e report.Event) string {
 	switch e.Kind {
 	case report.Done:

@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// PuppetImport is what an import from PuppetDB did, or would do.
+// PuppetImport shows an import: changed rows on standard output, notes about hosts on standard error.
 type PuppetImport struct {
 	File             string
 	Found            provision.Import
@@ -17,7 +17,7 @@ type PuppetImport struct {
 type puppetImportJSON struct {
 	SchemaVersion int                      `json:"schema_version"`
 	File          string                   `json:"file"`
-	Changed       bool                     `json:"changed"` // the file is, or would be, another
+	Changed       bool                     `json:"changed"` // the content of the file changes, or would
 	Written       bool                     `json:"written"`
 	Rows          int                      `json:"rows"`
 	Changes       []provision.ImportChange `json:"changes"`
@@ -34,11 +34,11 @@ func (v View) PuppetImport(i PuppetImport, f Format) error {
 		})
 	}
 	for _, n := range i.Found.Notes {
-		who := n.Certname
+		subject := n.Certname
 		if n.Host != "" && n.Host != n.Certname {
-			who = fmt.Sprintf("%s (%s)", n.Host, n.Certname)
+			subject = fmt.Sprintf("%s (%s)", n.Host, n.Certname)
 		}
-		text := fmt.Sprintf("%s: %s", v.told(who), v.told(n.Text))
+		text := fmt.Sprintf("%s: %s", v.inline(subject), v.inline(n.Text))
 		if provision.ImportSettled(n) {
 			v.Note(text)
 		} else {
@@ -48,14 +48,14 @@ func (v View) PuppetImport(i PuppetImport, f Format) error {
 	counts := map[string]int{}
 	for _, c := range i.Found.Changes {
 		counts[string(c.Action)]++
-		if err := v.Line(v.told(importLine(c))); err != nil {
+		if err := v.Line(v.inline(importLine(c))); err != nil {
 			return err
 		}
 	}
 	return v.Line(i.verdict(counts))
 }
 
-// importLine is what becomes of one row.
+// importLine describes the change of one row.
 func importLine(c provision.ImportChange) string {
 	sign := map[string]string{string(provision.ImportAdd): "+", string(provision.ImportUpdate): "~", string(provision.ImportDrop): "-"}[string(c.Action)]
 	var words []string
@@ -64,9 +64,9 @@ func importLine(c provision.ImportChange) string {
 		case f.Before == "":
 			words = append(words, f.Name+" "+f.After)
 		case f.After == "":
-			words = append(words, fmt.Sprintf("%s %s -> none", f.Name, f.Before))
+			words = append(words, fmt.Sprintf("%s %s → (none)", f.Name, f.Before))
 		default:
-			words = append(words, fmt.Sprintf("%s %s -> %s", f.Name, f.Before, f.After))
+			words = append(words, fmt.Sprintf("%s %s → %s", f.Name, f.Before, f.After))
 		}
 	}
 	line := fmt.Sprintf("%s %s %s (%s)", sign, c.Role, c.Name, c.Certname)
@@ -82,7 +82,7 @@ func (i PuppetImport) verdict(counts map[string]int) string {
 	case !i.Changed:
 		return fmt.Sprintf("%s: %s; nothing to change", i.File, rows)
 	case len(i.Found.Changes) == 0:
-		return fmt.Sprintf("%s: %s; %s", i.File, rows, i.done("written anew", "to be written anew"))
+		return fmt.Sprintf("%s: %s; %s", i.File, rows, i.done("rewritten", "to be rewritten"))
 	}
 	return fmt.Sprintf("%s: %s; %d added, %d updated, %d taken out%s", i.File, rows, counts["add"], counts["update"], counts["drop"], i.done("", " (nothing is written)"))
 }

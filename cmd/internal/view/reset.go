@@ -9,13 +9,13 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// traces are what a reset takes away, in the order in which it is told.
+// traces are the kinds of items that a reset removes, in display order.
 var traces = []struct{ kind, noun string }{
 	{"unit", "unit"}, {"component", "component"}, {"file", "file"}, {"data", "data path"},
 	{"container", "pod"}, {"mount", "mount"}, {"network", "network trace"}, {"note", "note"}, {"lock", "run trace"},
 }
 
-// Reset shows what a plan would take away. It shows nothing when no host could be looked at.
+// Reset shows what a reset would remove. It shows nothing if no host was reachable.
 func (v View) Reset(p plan.Plan) error {
 	var rows, kept, others []string
 	nodes := map[string]bool{} // that are deleted
@@ -58,7 +58,7 @@ func (v View) Reset(p plan.Plan) error {
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
-// traceWords are the traces on a host, by how many there are of each kind.
+// traceWords counts the items to remove from a host, by kind.
 func traceWords(found plan.State, hasNode bool) string {
 	if len(found) == 0 && hasNode {
 		return "bare: nothing of drover's is there, but the cluster still has its Node"

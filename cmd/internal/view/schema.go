@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// schemas are of what commands write with -o json, each named for its command.
+// schemas holds the JSON schemas of the -o json outputs, each named after its command.
 //
 //go:embed *.schema.json
 var schemas embed.FS

@@ -42,11 +42,10 @@ func NewScreen(w io.Writer, getenv func(string) string) *Screen {
 // Colors reports whether text there can be bold or in color.
 func (s *Screen) Colors() bool { return s != nil && s.color }
 
-// redraw is how often a screen is drawn anew.
+// redraw is the refresh interval of the live display.
 const redraw = 200 * time.Millisecond
 
-// live is a board that is drawn in the last lines of a screen, below what is
-// written for good.
+// live draws a board on the last lines of a terminal, below the permanent output.
 type live struct {
 	screen *Screen
 	writer *cupwriter.Writer
@@ -57,7 +56,7 @@ type live struct {
 	board  *board
 	lines  string // to be written above the board
 	drawn  []string
-	aside  int // how many want the screen for themselves
+	aside  int // number of prompts in progress; the board is hidden while there are any
 	closed bool
 }
 
@@ -92,8 +91,7 @@ func (l *live) event(e report.Event, text string) {
 	l.lines += text
 }
 
-// step takes the board back (1), to leave the screen to somebody else, or lets it
-// be drawn again (-1).
+// step hides the board for a prompt (1), or shows it again afterwards (-1).
 func (l *live) step(aside int) {
 	width, _ := l.screen.size()
 	l.mu.Lock()
@@ -121,9 +119,8 @@ func (l *live) close() {
 	l.draw(nil, width)
 }
 
-// draw writes what is due for good, and the board below it. A screen that has
-// become narrower since has wrapped the last board, which then takes more lines
-// than the writer knows of.
+// draw writes the pending permanent lines, and the board below them. If the terminal has become narrower,
+// the previous board has wrapped, and its extra lines must be erased as well.
 func (l *live) draw(frame []string, width int) {
 	wrapped := 0
 	for _, line := range l.drawn {
@@ -137,7 +134,7 @@ func (l *live) draw(frame []string, width int) {
 		l.writer.WriteString(line + "\n")
 	}
 	l.lines, l.drawn = "", frame
-	// Where a terminal is gone, the run goes on.
+	// The run continues if the terminal is gone.
 	if err := l.writer.Flush(len(frame)); err != nil {
 		l.writer.Reset()
 	}

@@ -11,11 +11,10 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// few is how many rows or lines of one kind are shown before only those that
-// are not well are.
-const few = 20
+// maxRows is the number of rows above which only unhealthy ones are shown.
+const maxRows = 20
 
-// Status shows how a cluster is.
+// Status shows the health of a cluster.
 func (v View) Status(s provision.Status, f Format) error {
 	if f == JSON {
 		return v.json(s)
@@ -24,7 +23,7 @@ func (v View) Status(s provision.Status, f Format) error {
 	if len(s.Problems) == 0 {
 		fmt.Fprintf(&b, "cluster %s: all is well\n", s.Cluster)
 	} else {
-		fmt.Fprintf(&b, "cluster %s: %s\n", s.Cluster, count(len(s.Problems), "thing")+" not well")
+		fmt.Fprintf(&b, "cluster %s: %s\n", s.Cluster, count(len(s.Problems), "problem"))
 	}
 	if s.Standing != "new" {
 		hosts(&b, s)
@@ -35,22 +34,22 @@ func (v View) Status(s provision.Status, f Format) error {
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
-// table aligns columns; rows are words by tabs.
+// table aligns the tab-separated columns of rows.
 func table(b *strings.Builder, rows []string) {
 	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	for _, r := range rows {
 		fmt.Fprintln(w, strings.TrimRight(r, "\t"))
 	}
-	_ = w.Flush() // a strings.Builder takes everything
+	_ = w.Flush() // a strings.Builder never fails
 }
 
-// hosts is a row a host; of many, only those that are not well.
+// hosts writes a row per host; in a large cluster, only for unhealthy hosts.
 func hosts(b *strings.Builder, s provision.Status) {
 	rows := []string{"\nHOST\tROLE\tNODE\tCOMPONENTS\tCERTIFICATES\tBGP"}
 	left := 0
 	for i, h := range s.Hosts {
 		row, well := hostRow(s, i)
-		if well && len(s.Hosts) > few {
+		if well && len(s.Hosts) > maxRows {
 			left++
 			continue
 		}
@@ -83,7 +82,7 @@ func hostRow(s provision.Status, i int) (row string, well bool) {
 		node += ", cordoned"
 	}
 	if h.Away != "" {
-		return fmt.Sprintf("%s\t%s\tAWAY\t-\t-", role, node), false
+		return fmt.Sprintf("%s\t%s\tUNREACHABLE\t-\t-", role, node), false
 	}
 	up, units := 0, 0
 	for _, c := range h.Components {
@@ -99,9 +98,9 @@ func hostRow(s provision.Status, i int) (row string, well bool) {
 	if up < units {
 		active = fmt.Sprintf("%d of %d ACTIVE", up, units)
 	}
-	sessions, bgpWell := hostSessions(s.BGP, h.Name)
+	sessions, bgpHealthy := hostSessions(s.BGP, h.Name)
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", role, node, active, soonest(h.Certificates), sessions),
-		h.Node.Ready && h.Network == "" && len(h.UnreachedAPIs) == 0 && up == units && bgpWell && lasting(h.Certificates)
+		h.Node.Ready && h.Network == "" && len(h.UnreachedAPIs) == 0 && up == units && bgpHealthy && lasting(h.Certificates)
 }
 
 func soonest(certs []provision.Expiry) string {
@@ -115,14 +114,14 @@ func soonest(certs []provision.Expiry) string {
 	return fmt.Sprintf("%d days (%s)", c.DaysLeft, c.Name)
 }
 
-// renewal is when drover renews a certificate, and so when one is worth a row.
-const renewal = 30
+// renewalDays is how many days before its expiry a certificate is renewed.
+const renewalDays = 30
 
 func lasting(certs []provision.Expiry) bool {
-	return len(certs) == 0 || certs[0].Why == "" && certs[0].DaysLeft >= renewal
+	return len(certs) == 0 || certs[0].Why == "" && certs[0].DaysLeft >= renewalDays
 }
 
-// hostSessions is a host's sessions in numbers, as it sees them itself.
+// hostSessions counts the BGP sessions that a host reports.
 func hostSessions(b provision.BGPStatus, name string) (text string, well bool) {
 	well = true
 	up, want := 0, 0
@@ -199,7 +198,7 @@ func components(b *strings.Builder, hosts []provision.HostStatus) {
 	table(b, rows)
 }
 
-// summaries is a line for each thing the cluster has one of.
+// summaries writes the cluster-wide lines: API, etcd, BIG-IPs, certificates and inventory.
 func summaries(b *strings.Builder, s provision.Status) {
 	rows := []string{"\nAPI\t" + brief(s.API.Text)}
 	if s.Etcd.Quorum == "" {
@@ -255,7 +254,7 @@ func differences(d provision.Differences) string {
 	case d.Why != "":
 		return "what differs from it is not known"
 	case len(d.Pending)+d.Unseen == 0:
-		return fmt.Sprintf("%d things are as it says", d.Things)
+		return fmt.Sprintf("%d resources match", d.Things)
 	}
 	byAction := map[string]int{}
 	for _, p := range d.Pending {
@@ -270,19 +269,19 @@ func differences(d provision.Differences) string {
 	if d.Unseen > 0 {
 		words = append(words, fmt.Sprintf("%d that cannot be seen", d.Unseen))
 	}
-	return fmt.Sprintf("%s; %d of %d things are as it says", strings.Join(words, ", "), d.Things-len(d.Pending)-d.Unseen, d.Things)
+	return fmt.Sprintf("%s; %d of %d resources match", strings.Join(words, ", "), d.Things-len(d.Pending)-d.Unseen, d.Things)
 }
 
-// problems are told one by one; of very many, the first.
+// problems lists the problems, up to a limit.
 func problems(b *strings.Builder, list []string) {
 	if len(list) == 0 {
 		return
 	}
 	fmt.Fprintln(b, "\nnot well")
-	for _, p := range list[:min(len(list), 2*few)] {
+	for _, p := range list[:min(len(list), 2*maxRows)] {
 		fmt.Fprintln(b, "  "+strings.ReplaceAll(p, "\n", "\n    "))
 	}
-	if n := len(list) - 2*few; n > 0 {
+	if n := len(list) - 2*maxRows; n > 0 {
 		fmt.Fprintf(b, "  and %d more (-o json has them all)\n", n)
 	}
 }
@@ -297,4 +296,4 @@ func brief(text string) string {
 }
 
 // listed names some of a list.
-func listed(names []string) string { return listing.Short(names, few) }
+func listed(names []string) string { return listing.Short(names, maxRows) }

@@ -39,7 +39,7 @@ func (v View) Validation(found Validation, f Format) error {
 	if found.Cluster != nil {
 		judged := provision.CapacityProblems(found.Capacity)
 		found.Cluster.Quote(judged)
-		for _, p := range together(judged) {
+		for _, p := range groupProblems(judged) {
 			p.Summary = p.line("capacity")
 			problems = append(problems, p.Problem)
 		}

@@ -7,8 +7,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Version is what a drover binary says of itself. What was not recorded when it was built
-// is "unknown".
+// Version is the build information of a drover binary. Values that were not recorded are "unknown".
 type Version struct {
 	SchemaVersion int                `json:"schema_version"`
 	Version       string             `json:"version"`

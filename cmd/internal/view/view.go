@@ -15,11 +15,11 @@ type View struct {
 	Log LogFormat
 	// Screen is the terminal behind Err, nil where there is none to draw on.
 	Screen *Screen
-	// Keep is told of every message as well; may be nil.
+	// Keep also receives every message, for the run's log. It may be nil.
 	Keep report.Sink
 	// Clean takes secrets out of messages; nil takes out none.
 	Clean func(string) string
-	// Repeat are the flags by which this call found its inventory: "-i prod1".
+	// Repeat are the inventory flags of this invocation, such as "-i prod1". Suggested commands repeat them.
 	Repeat string
 }
 
@@ -30,13 +30,13 @@ type Format string
 const (
 	Text Format = "text"
 	JSON Format = "json"
-	HTML Format = "html" // of few things: FormatOrHTML takes it
+	HTML Format = "html" // only for commands with a FormatOrHTML flag
 )
 
 // String, Set and Type make Format a flag.
 func (f *Format) String() string { return string(*f) }
 
-// Words are the formats there are.
+// Words returns the valid values.
 func (f *Format) Words() []string { return []string{string(Text), string(JSON)} }
 
 // Set takes one of the formats.
@@ -52,10 +52,10 @@ func (f *Format) Set(s string) error {
 // Type is what help calls the flag's value.
 func (f *Format) Type() string { return "format" }
 
-// FormatOrHTML is a Format, or a page to pass on; it is a flag as well.
+// FormatOrHTML is a Format flag that also accepts html.
 type FormatOrHTML struct{ Format }
 
-// Words are the formats there are, and html.
+// Words returns the valid values, including html.
 func (f *FormatOrHTML) Words() []string { return append(f.Format.Words(), string(HTML)) }
 
 // Set takes one of the formats, or html.
@@ -69,7 +69,7 @@ func (f *FormatOrHTML) Set(s string) error {
 
 // Line prints one line of data.
 func (v View) Line(s string) error {
-	_, err := fmt.Fprintln(v.Out, v.hinted(s))
+	_, err := fmt.Fprintln(v.Out, v.withInventoryFlags(s))
 	return err
 }
 

@@ -8,31 +8,32 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// waits are what is waited for, for plain lines: a wait is told when it begins, when its
-// cause is another, and when it ends.
+// waits tracks waiting changes when there is no live display. A wait is printed when it begins, when its
+// cause changes, and when it ends.
 type waits map[plan.ID]*waiting
 
 // waiting is one wait.
 type waiting struct {
-	told   map[string]bool // its causes, without their numbers
-	said   string          // the last that was told
-	latest report.Event
-	timer  *time.Timer // when the latest is told, if it is not what was said; nil: none is set
-	shown  bool        // it is told from now on
+	printed map[string]bool // causes that were printed, without their digits
+	last    string          // the text that was printed last
+	latest  report.Event
+	timer   *time.Timer // prints latest if it is new by then; nil if not running
+	shown   bool        // the wait is being printed
 }
 
-// shortWait is how long a wait that belongs to every start may take before it is told.
+// shortWait is how long a routine wait may take before it is printed.
 const shortWait = 5 * time.Second
 
-// sayAgain is after what time a cause is told that is back, or another number.
-const sayAgain = time.Minute
+// repeatDelay is the delay before a cause is printed that has returned, or in which only a number has
+// changed.
+const repeatDelay = time.Minute
 
-// begins takes note of what is waited for now, and reports whether that is to be told.
-// What is expected to be short is told by later if it is not.
+// begins records a Waiting event and reports whether to print it now. If not, later may be called after a
+// delay. short marks a routine wait.
 func (w waits) begins(e report.Event, short bool, later func(*waiting)) bool {
 	one := w[e.ID]
 	if one == nil {
-		one = &waiting{told: map[string]bool{}, shown: !short}
+		one = &waiting{printed: map[string]bool{}, shown: !short}
 		if short {
 			one.timer = time.AfterFunc(shortWait, func() { later(one) })
 		}
@@ -46,38 +47,38 @@ func (w waits) begins(e report.Event, short bool, later func(*waiting)) bool {
 		return true
 	}
 	if one.timer == nil {
-		one.timer = time.AfterFunc(sayAgain, func() { later(one) })
+		one.timer = time.AfterFunc(repeatDelay, func() { later(one) })
 	}
 	return false
 }
 
-// due reports whether the latest is to be told now that its time has come.
+// due reports whether the latest event must be printed, after the timer has fired.
 func (w *waiting) due() bool {
 	w.timer, w.shown = nil, true
-	if w.latest.Text == w.said {
+	if w.latest.Text == w.last {
 		return false
 	}
 	w.isNew()
-	w.said = w.latest.Text
+	w.last = w.latest.Text
 	return true
 }
 
-// isNew reports whether the cause was not told yet, and notes that it is now.
+// isNew reports whether the latest cause was not printed yet, and marks it as printed.
 func (w *waiting) isNew() bool {
-	cause := strings.Map(func(r rune) rune { // a count that goes up is no other cause
+	cause := strings.Map(func(r rune) rune { // a changed count is not a new cause
 		if r >= '0' && r <= '9' {
 			return -1
 		}
 		return r
 	}, w.latest.Text)
-	if w.told[cause] {
+	if w.printed[cause] {
 		return false
 	}
-	w.told[cause], w.said = true, w.latest.Text
+	w.printed[cause], w.last = true, w.latest.Text
 	return true
 }
 
-// ends forgets a wait, and reports whether it was told.
+// ends forgets a wait, and reports whether it was printed.
 func (w waits) ends(id plan.ID) bool {
 	one := w[id]
 	if one == nil {

@@ -18,13 +18,13 @@ type LogFormat string
 // The formats of messages.
 const (
 	LogText LogFormat = "text"
-	LogJSON LogFormat = "json" // every line a report.Event, whatever it tells
+	LogJSON LogFormat = "json" // each line is a report.Event
 )
 
 // String, Set and Type make LogFormat a flag.
 func (f *LogFormat) String() string { return string(*f) }
 
-// Words are the formats there are.
+// Words returns the valid values.
 func (f *LogFormat) Words() []string { return []string{string(LogText), string(LogJSON)} }
 
 // Set takes one of the formats.
@@ -40,9 +40,9 @@ func (f *LogFormat) Set(s string) error {
 // Type is what help calls the flag's value.
 func (f *LogFormat) Type() string { return "format" }
 
-// tell keeps an event and shows it: as a line of JSON, or else as text. Where
-// standard error cannot be written to, no one is left to be told.
-func (v View) tell(e report.Event, text string) {
+// emit logs an event and prints it, as JSON or as the given text. Write errors are ignored, because they
+// could only be reported on the same stream.
+func (v View) emit(e report.Event, text string) {
 	if e.Time.IsZero() {
 		e.Time = time.Now()
 	}
@@ -56,9 +56,9 @@ func (v View) tell(e report.Event, text string) {
 	fmt.Fprint(v.Err, text)
 }
 
-// clean takes secrets out, and what would steer a terminal: hosts may say anything.
+// clean removes secrets and terminal control sequences. Text from hosts is untrusted.
 func (v View) clean(text string) string {
-	if text = v.hinted(text); v.Clean != nil {
+	if text = v.withInventoryFlags(text); v.Clean != nil {
 		text = v.Clean(text)
 	}
 	return strings.Map(func(r rune) rune {
@@ -69,43 +69,43 @@ func (v View) clean(text string) string {
 	}, ansi.Strip(text))
 }
 
-// told is a part of a line that others wrote: it stays on it.
-func (v View) told(text string) string {
+// inline cleans untrusted text and joins its lines, so that it can be embedded in a line.
+func (v View) inline(text string) string {
 	return strings.Join(strings.FieldsFunc(v.clean(text), func(r rune) bool { return r == '\n' || r == '\t' }), " ")
 }
 
-// Warn tells what an operator should know, though nothing stopped because of it.
+// Warn prints a warning.
 func (v View) Warn(format string, args ...any) {
 	text := v.clean(fmt.Sprintf(format, args...))
-	v.tell(report.Event{Kind: report.Warning, Text: text}, "warning: "+text+"\n")
+	v.emit(report.Event{Kind: report.Warning, Text: text}, "warning: "+text+"\n")
 }
 
-// Note tells what may be of use.
+// Note prints an informational message.
 func (v View) Note(text string) {
 	text = v.clean(text)
-	v.tell(report.Event{Kind: report.Note, Text: text}, text+"\n")
+	v.emit(report.Event{Kind: report.Note, Text: text}, text+"\n")
 }
 
 // Ask asks the operator for a line.
 func (v View) Ask(text string) {
-	v.tell(report.Event{Kind: report.Question, Text: text}, "\n"+text+": ")
+	v.emit(report.Event{Kind: report.Question, Text: text}, "\n"+text+": ")
 }
 
-// Error tells why a command failed. A quiet error was shown already.
+// Error prints why a command failed. A quiet error was shown already.
 func (v View) Error(err error, quiet bool) {
 	var problems diag.Problems
 	switch {
 	case err == nil || quiet:
 	case errors.As(err, &problems):
 		v.Problems(problems)
-		v.besides(err)
+		v.joinedErrors(err)
 	default:
 		v.failed(err)
 	}
 }
 
-// besides tells what was joined to problems, as why a host could not be asked.
-func (v View) besides(err error) {
+// joinedErrors prints the errors that are joined with problems, such as why a host was unreachable.
+func (v View) joinedErrors(err error) {
 	joined, ok := err.(interface{ Unwrap() []error })
 	if _, alone := err.(diag.Problems); alone || !ok {
 		return
@@ -118,5 +118,5 @@ func (v View) besides(err error) {
 }
 
 func (v View) failed(err error) {
-	v.tell(report.Event{Kind: report.Error, Err: err}, "drover: "+v.clean(err.Error())+"\n")
+	v.emit(report.Event{Kind: report.Error, Err: err}, "drover: "+v.clean(err.Error())+"\n")
 }

@@ -109,11 +109,11 @@ func TestAStoppedRunSaysWhatIsWhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = `stopped: of 22 changes 1 are done, 7 were under way and cut off, 1 failed, 13 were left; 1m30s.
-  cut off: m1/unit:b: it is not known what became of it
-  cut off: m1/unit:b1: it is not known what became of it
-  cut off: m1/unit:b2: it is not known what became of it
-  cut off: m1/unit:b3: it is not known what became of it
-  cut off: m1/unit:b4: it is not known what became of it
+  cut off: m1/unit:b: its result is unknown
+  cut off: m1/unit:b1: its result is unknown
+  cut off: m1/unit:b2: its result is unknown
+  cut off: m1/unit:b3: its result is unknown
+  cut off: m1/unit:b4: its result is unknown
   cut off: and 2 more
   left: m1 2, n01 1, n02 1, n03 1, n04 1, n05 1, n06 1, n07 1, n08 1, n09 1, and 2 more
   failed: m2/unit:a: m2: no room

@@ -8,8 +8,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// byHand tells, below a plan, what somebody has to enter on each BIG-IP that is
-// managed by hand: flush left, so that it can be copied as it stands.
+// byHand returns the commands to enter on each manually configured BIG-IP, to be shown below a plan. They
+// are not indented, so that they can be pasted.
 func byHand(all []plan.ByHand) string {
 	var blocks, lines string
 	for _, one := range all {
@@ -26,7 +26,7 @@ func byHand(all []plan.ByHand) string {
 	return blocks + lines
 }
 
-// lacking says whose sessions are missing.
+// lacking says which hosts have no session.
 func lacking(one plan.ByHand) string {
 	hosts := len(one.Up) + len(one.Missing)
 	if len(one.Up) == 0 {
@@ -39,7 +39,7 @@ func lacking(one plan.ByHand) string {
 	return fmt.Sprintf("%d of %s %s no session with it: %s", len(one.Missing), count(hosts, "host"), verb, listed(one.Missing))
 }
 
-// enter says what the lines are.
+// enter returns the instructions that precede the commands.
 func enter(one plan.ByHand) string {
 	if len(one.Up) == 0 {
 		return "This is all of its side. If BGP runs there already, leave out the router-id: a new one ends all sessions.\nLeave out the neighbor line with prefix-list where hosts announce more than the cluster's own networks."
@@ -47,7 +47,8 @@ func enter(one plan.ByHand) string {
 	return "Enter there what follows; what it has already stays as it is.\nSee that its maximum-prefix ends with warning-only: else a host that announces many services loses its session."
 }
 
-// byHandAtTheEnd tells, below how a run ended, that these were not looked at.
+// byHandAtTheEnd returns the note, below a run's result, that manually configured BIG-IPs were not
+// verified.
 func byHandAtTheEnd(all []plan.ByHand) string {
 	var b strings.Builder
 	for _, one := range all {
@@ -61,7 +62,7 @@ func byHandAtTheEnd(all []plan.ByHand) string {
 	return b.String()
 }
 
-// unverified is one of which no session is missing.
+// unverified describes a BIG-IP with which all hosts have a session.
 func unverified(one plan.ByHand) string {
 	return fmt.Sprintf("%s is managed by hand: its sessions with %s are up as those see them; its own side is unverified.", one.BigIP, count(len(one.Up), "host"))
 }

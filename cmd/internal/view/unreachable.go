@@ -6,40 +6,38 @@ import (
 	"slices"
 )
 
-// mostAway is how many hosts are told of one by one, and how many reasons when there
-// are more hosts.
-const mostAway = 10
+// maxUnreachable is how many hosts get a warning each and, with more hosts, how many causes do.
+const maxUnreachable = 10
 
-// Away warns of hosts that could not be reached, and what follows for them. Many are
-// told of by what they have in common: when a rack loses its power, nobody wants to
-// read the same line a hundred times.
+// Away warns about unreachable hosts; what is the consequence for each. Many hosts are grouped by cause,
+// so that a rack without power does not produce a hundred equal lines.
 func (v View) Away(what string, hosts map[string]error) {
 	names := slices.Sorted(maps.Keys(hosts))
-	if len(names) <= mostAway {
+	if len(names) <= maxUnreachable {
 		for _, name := range names {
 			v.Warn("%s %s: %v", name, what, hosts[name])
 		}
 		return
 	}
-	alike := map[string][]string{}
+	byCause := map[string][]string{}
 	var reasons []string
 	for _, name := range names {
-		why := root(hosts[name]).Error()
-		if alike[why] == nil {
+		why := rootCause(hosts[name]).Error()
+		if byCause[why] == nil {
 			reasons = append(reasons, why)
 		}
-		alike[why] = append(alike[why], name)
+		byCause[why] = append(byCause[why], name)
 	}
 	for i, why := range reasons {
-		if i == mostAway {
+		if i == maxUnreachable {
 			var rest []string
 			for _, why := range reasons[i:] {
-				rest = append(rest, alike[why]...)
+				rest = append(rest, byCause[why]...)
 			}
 			v.Warn("%s for other reasons, each: %s", count(len(rest), "more host"), listed(rest))
 			return
 		}
-		same := alike[why]
+		same := byCause[why]
 		if len(same) == 1 {
 			v.Warn("%s %s: %v", same[0], what, hosts[same[0]])
 			continue
@@ -48,8 +46,8 @@ func (v View) Away(what string, hosts map[string]error) {
 	}
 }
 
-// root is what an error comes of in the end.
-func root(err error) error {
+// rootCause returns the innermost wrapped error.
+func rootCause(err error) error {
 	for {
 		under := errors.Unwrap(err)
 		if under == nil {
