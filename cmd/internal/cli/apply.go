@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-func (a *app) plan() *cobra.Command {
+func planCommand(a *app) *cobra.Command {
 	var format view.Format
 	var out string
 	var verify, full bool
@@ -48,12 +48,12 @@ what "drover node replace NAME" would do, and with --upgrade what "drover upgrad
 			if out != "" && command != "apply" {
 				return usageError("--out saves a plan for apply, which does not do this: `drover %s` shows its plan and asks", command)
 			}
-			s, err := a.look(c, nil, verify, &prune)
+			s, err := planFromFlags(a, c, nil, verify, &prune)
 			if err != nil {
 				return err
 			}
 			defer s.Close()
-			if err := a.foretell(c.Context(), s, command); err != nil {
+			if err := previewChecks(c.Context(), a, s, command); err != nil {
 				return err
 			}
 			if out != "" {
@@ -73,7 +73,7 @@ what "drover node replace NAME" would do, and with --upgrade what "drover upgrad
 		},
 	}
 	outputFlag(c, &format)
-	c.AddCommand(a.schema())
+	c.AddCommand(schemaCommand(a))
 	c.Flags().BoolVar(&full, "full", false, "show each change, also of a long plan")
 	c.Flags().StringVar(&out, "out", "", "save the plan to a `file` as well, for apply")
 	verifyFlag(c, &verify)
@@ -87,7 +87,7 @@ func (a *app) fullPlan(named string) string { return "drover plan --full" + a.pl
 
 // planFlags are the flags with which plan shows what this call does: those that both have.
 func (a *app) planFlags(named string) string {
-	text, shows := named, a.plan()
+	text, shows := named, planCommand(a)
 	a.command.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
 		same := shows.Flags().Lookup(f.Name)
 		switch {
@@ -101,7 +101,7 @@ func (a *app) planFlags(named string) string {
 	return text
 }
 
-func (a *app) apply() *cobra.Command {
+func applyCommand(a *app) *cobra.Command {
 	var run runFlags
 	var verify bool
 	var prune pruneFlags
@@ -151,13 +151,13 @@ nothing that would take a host out of the cluster is done.`,
 			} else {
 				run.yes = run.yes || a.nonInteractive // the inventory says so, and no host leaves
 			}
-			s, err := a.look(c, approved, verify, &prune)
+			s, err := planFromFlags(a, c, approved, verify, &prune)
 			if err != nil {
 				return err
 			}
 			defer s.Close()
 			run.shows = a.fullPlan(prune.named())
-			return a.carryOut(c.Context(), s, approved, run)
+			return carryOut(c.Context(), a, s, approved, run)
 		},
 	}
 	verifyFlag(c, &verify)
@@ -171,8 +171,8 @@ func verifyFlag(c *cobra.Command, verify *bool) {
 	c.Flags().BoolVar(verify, "verify", false, "read every installed file and compare it with its digest, instead of its size and times alone")
 }
 
-// look plans, unless what was approved is for another cluster. The session has to be closed.
-func (a *app) look(c *cobra.Command, approved *approval, verify bool, prune *pruneFlags) (*provision.Session, error) {
+// planFromFlags plans, unless what was approved is for another cluster. The session has to be closed.
+func planFromFlags(a *app, c *cobra.Command, approved *approval, verify bool, prune *pruneFlags) (*provision.Session, error) {
 	cluster, err := a.load()
 	if err == nil {
 		err = approved.of(cluster)
@@ -187,7 +187,7 @@ func (a *app) look(c *cobra.Command, approved *approval, verify bool, prune *pru
 	return a.lookAt(c, cluster, o, verify)
 }
 
-func (a *app) artifactsLock() *cobra.Command {
+func artifactsLockCommand(a *app) *cobra.Command {
 	var o provision.LockOptions
 	c := &cobra.Command{
 		Use:   "lock",
@@ -229,7 +229,7 @@ there is --no-images.`,
 	return c
 }
 
-func (a *app) bgpRender() *cobra.Command {
+func bgpRenderCommand(a *app) *cobra.Command {
 	var reveal bool
 	c := &cobra.Command{
 		Use:   "render BIGIP",

@@ -6,7 +6,7 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 )
 
-func (a *app) bgpStatus() *cobra.Command {
+func bgpStatusCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
 		Use:   "status",
@@ -17,7 +17,7 @@ with its routes judged; elsewhere the BIG-IP's end is unverified. It only looks.
 Exit code 0: all is well; 2: something is not; 69: a host is away.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			s, err := a.open(c)
+			s, err := inspect(a, c)
 			if err != nil {
 				return err
 			}
@@ -33,6 +33,6 @@ Exit code 0: all is well; 2: something is not; 69: a host is away.`,
 		},
 	}
 	outputFlag(c, &format)
-	c.AddCommand(a.schema())
+	c.AddCommand(schemaCommand(a))
 	return c
 }

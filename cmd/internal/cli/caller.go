@@ -22,9 +22,9 @@ func (a *app) unattended(what, instead string) error {
 	return usageError("--non-interactive %s: that is for somebody to decide, who runs `%s` without --non-interactive", what, instead)
 }
 
-// nobodyGoes refuses a plan that takes a machine out of the cluster when nobody is there,
+// forbidRemovals refuses a plan that takes a machine out of the cluster when nobody is there,
 // wherever that came from.
-func (a *app) nobodyGoes(p plan.Plan) error {
+func forbidRemovals(a *app, p plan.Plan) error {
 	for _, c := range p.Pending() {
 		kind, _, _ := strings.Cut(c.ID.What(), ":")
 		if c.Action == plan.Delete && (kind == "node" || kind == "reset") {

@@ -16,10 +16,10 @@ import (
 func TestNobodyGoesWhenNobodyIsThere(t *testing.T) {
 	for id, refused := range map[plan.ID]bool{"cluster/node:n1": true, "n1/reset:drover": true, "n1/file:/etc/a": false, "cluster/object:BGPPeer": false} {
 		p := plan.Plan{Changes: []plan.Change{{Item: plan.Item{ID: id}, Action: plan.Delete}}}
-		if err := (&app{}).nobodyGoes(p); err != nil {
+		if err := forbidRemovals(&app{}, p); err != nil {
 			t.Errorf("%s with somebody there: %v", id, err)
 		}
-		if err := (&app{nonInteractive: true}).nobodyGoes(p); (err != nil) != refused {
+		if err := forbidRemovals(&app{nonInteractive: true}, p); (err != nil) != refused {
 			t.Errorf("%s: %v", id, err)
 		}
 	}

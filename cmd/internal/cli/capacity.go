@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-func (a *app) capacity() *cobra.Command {
+func capacityCommand(a *app) *cobra.Command {
 	var format view.FormatOrHTML
 	tier, on, live := tierFlag(1), failOnError, false
 	var what whatIfFlags
@@ -94,7 +94,7 @@ page to mail or to print, which needs nothing beside it. Exit code 0: nothing th
 				return err
 			}
 			a.view.Away("could not be asked", r.Away)
-			if err := a.showCapacity(r, format.Format); err != nil {
+			if err := showCapacity(a, r, format.Format); err != nil {
 				return err
 			}
 			return capacityCode(r, on)
@@ -106,11 +106,11 @@ page to mail or to print, which needs nothing beside it. Exit code 0: nothing th
 	c.Flags().BoolVar(&live, "allow-live", false, "measure the disks of etcds that are in use as well: their commits wait meanwhile")
 	what.add(c)
 	c.Flags().Var(&on, "fail-on", "exit with code 4 on warnings: error or warn")
-	c.AddCommand(a.capacityChecks(), a.schema())
+	c.AddCommand(capacityChecks(a), schemaCommand(a))
 	return c
 }
 
-func (a *app) showCapacity(r provision.CapacityReport, f view.Format) error {
+func showCapacity(a *app, r provision.CapacityReport, f view.Format) error {
 	if f == view.HTML {
 		return a.view.CapacityHTML(r, view.Made{At: time.Now(), Version: ownVersion()})
 	}
@@ -145,7 +145,7 @@ func (f *tierFlag) Set(s string) error {
 	return errors.New("want 0, 1 or 2")
 }
 
-func (a *app) capacityChecks() *cobra.Command {
+func capacityChecks(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
 		Use:   "checks",

@@ -43,7 +43,7 @@ func (f *runFlags) add(c *cobra.Command) {
 }
 
 // carryOut shows a plan, asks, and does it under the lock.
-func (a *app) carryOut(ctx context.Context, s *provision.Session, approved *approval, run runFlags) error {
+func carryOut(ctx context.Context, a *app, s *provision.Session, approved *approval, run runFlags) error {
 	w := settling{app: a, session: s, approved: approved, run: run}
 	err := w.settle(ctx)
 	s = w.session
@@ -63,7 +63,7 @@ func (a *app) carryOut(ctx context.Context, s *provision.Session, approved *appr
 		a.view.Warn("%s", text)
 	}
 	if len(r.Failed()) == 0 {
-		a.warnStillNamed(s)
+		warnStillNamed(a, s)
 		if s.Standing() == "new" && !s.Resets() {
 			a.view.Note("next: `drover kubeconfig` lets kubectl in, and `drover status` shows how the cluster is")
 		}

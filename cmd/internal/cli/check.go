@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-func (a *app) check() *cobra.Command {
+func checkCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   checkName,
 		Short: "Tell by the exit code whether the cluster is as the inventory says",
@@ -32,7 +32,7 @@ when something differs, 75 when nothing does yet.`,
 			if err != nil {
 				return err
 			}
-			r, err := a.checkOf(c, cluster)
+			r, err := runCheck(a, c, cluster)
 			if err != nil {
 				return err
 			}
@@ -47,7 +47,7 @@ when something differs, 75 when nothing does yet.`,
 // checkName is the verb that has a deadline also when nobody gives one.
 const checkName = "check"
 
-func (a *app) checkOf(c *cobra.Command, cluster *inventory.Cluster) (provision.CheckReport, error) {
+func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.CheckReport, error) {
 	if err := cluster.ReadyToProvision().Err(); err != nil {
 		return provision.CheckReport{}, err
 	}

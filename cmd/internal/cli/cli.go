@@ -44,7 +44,6 @@ type app struct {
 
 	input   *bufio.Reader  // of answers; nil before the first
 	command *cobra.Command // that was understood: what goes wrong from here on is no usage error
-	args    []string       // of it
 	changes bool           // it has begun to change hosts
 
 	deadline       deadline
@@ -117,8 +116,8 @@ func (a *app) root() *cobra.Command {
 SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 		SilenceUsage: true, SilenceErrors: true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
-		PersistentPreRunE: func(c *cobra.Command, given []string) error {
-			a.command, a.args, a.view.Repeat = c, given, a.found()
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+			a.command, a.view.Repeat = c, a.found()
 			if a.askSudo && a.nonInteractive {
 				return usageError("--ask-become-pass asks, and --non-interactive forbids that: write ssh { become_password = file(…) } into the inventory")
 			}
@@ -153,32 +152,32 @@ SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 	flags.BoolVar(&a.nonInteractive, "non-interactive", false, "ask nobody anything, and remove no host; apply, upgrade and node add need no --auto-approve")
 	flags.BoolVarP(&a.askSudo, "ask-become-pass", "K", false, "ask on the terminal for the password that sudo wants, where the inventory has no become_password")
 	root.AddCommand(
-		a.validate(),
-		a.facts(),
-		a.preflight(),
-		a.capacity(),
-		a.check(),
-		a.plan(),
-		a.apply(),
-		a.upgrade(),
-		a.status(),
-		a.reset(),
-		a.kubeconfig(),
-		a.history(),
-		group("artifacts", "Pin what hosts install", a.artifactsLock()),
-		group("etcd", "Take a snapshot of etcd", a.etcdSnapshot()),
-		group("bgp", "Show the BGP sessions, and what to enter on a BIG-IP", a.bgpRender(), a.bgpStatus()),
-		group("inventory", "Begin an inventory, show it as drover understands it, or format it", a.inventoryInit(), a.inventoryShow(), a.inventoryFmt(),
-			group("import", "Write rows of hosts that something else knows", a.inventoryImport())),
+		validateCommand(a),
+		factsCommand(a),
+		preflightCommand(a),
+		capacityCommand(a),
+		checkCommand(a),
+		planCommand(a),
+		applyCommand(a),
+		upgradeCommand(a),
+		statusCommand(a),
+		resetCommand(a),
+		kubeconfigCommand(a),
+		historyCommand(a),
+		group("artifacts", "Pin what hosts install", artifactsLockCommand(a)),
+		group("etcd", "Take a snapshot of etcd", etcdSnapshotCommand(a)),
+		group("bgp", "Show the BGP sessions, and what to enter on a BIG-IP", bgpRenderCommand(a), bgpStatusCommand(a)),
+		group("inventory", "Begin an inventory, show it as drover understands it, or format it", inventoryInitCommand(a), inventoryShowCommand(a), inventoryFmtCommand(a),
+			group("import", "Write rows of hosts that something else knows", inventoryImportCommand(a))),
 		group("node", "Add, drain, remove and replace nodes and masters",
-			a.nodeAdd(), a.nodeRemove(), a.nodeReplace(), a.nodeDrain(), a.nodeCordon(), a.nodeUncordon()),
-		group("lock", "Show who holds the fleet's lock, or take it from a run that is gone", a.lockShow(), a.lockBreak()),
-		a.version(),
-		a.man(),
+			nodeAddCommand(a), nodeRemoveCommand(a), nodeReplaceCommand(a), nodeDrainCommand(a), nodeCordonCommand(a), nodeUncordonCommand(a)),
+		group("lock", "Show who holds the fleet's lock, or take it from a run that is gone", lockShowCommand(a), lockBreakCommand(a)),
+		versionCommand(a),
+		manCommand(a),
 		helpExitCodes(),
 		helpLogs(),
 	)
-	help := a.help()
+	help := helpCommand(a)
 	root.SetHelpCommand(help)
 	root.AddCommand(help)
 	arrange(root)

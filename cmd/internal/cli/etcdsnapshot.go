@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-func (a *app) etcdSnapshot() *cobra.Command {
+func etcdSnapshotCommand(a *app) *cobra.Command {
 	var format view.Format
 	var out string
 	var lock lockFlags

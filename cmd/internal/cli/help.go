@@ -16,8 +16,8 @@ import (
 // pageWidth is how wide pages of the guide are at most, in columns; code may be wider.
 const pageWidth = 80
 
-// help shows a page of the guide, or what a command does.
-func (a *app) help() *cobra.Command {
+// helpCommand shows a page of the guide, or what a command does.
+func helpCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [TOPIC|COMMAND…]",
 		Short: "Show a page of the guide, or what a command does",

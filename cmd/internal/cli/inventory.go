@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-func (a *app) inventoryShow() *cobra.Command {
+func inventoryShowCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
 		Use:   "show",
@@ -36,7 +36,7 @@ again, but for secrets, which are never shown.`,
 	return c
 }
 
-func (a *app) inventoryFmt() *cobra.Command {
+func inventoryFmtCommand(a *app) *cobra.Command {
 	var check bool
 	c := &cobra.Command{
 		Use:   "fmt [DIR|FILE…]",
@@ -52,14 +52,14 @@ form, and files that do not parse, are left alone.`,
 			if len(given) == 0 {
 				given = a.paths()
 			}
-			return a.format(given, check)
+			return formatInventoryFile(a, given, check)
 		},
 	}
 	c.Flags().BoolVar(&check, "check", false, "change nothing; exit with code 2 when a file would change")
 	return c
 }
 
-func (a *app) format(paths []string, check bool) error {
+func formatInventoryFile(a *app, paths []string, check bool) error {
 	files, problems := inventory.Files(paths...)
 	changes := false
 	for _, name := range files {

@@ -30,7 +30,7 @@ type puppetImport struct {
 	format view.Format
 }
 
-func (a *app) inventoryImport() *cobra.Command {
+func inventoryImportCommand(a *app) *cobra.Command {
 	var i puppetImport
 	c := &cobra.Command{
 		Use:   "puppetdb",
@@ -71,7 +71,7 @@ would be written is no valid inventory; 69, 77: PuppetDB does not answer, or one
 the two does not trust the other.`,
 		Example: "  drover inventory import puppetdb --check\n  drover -i /etc/drover inventory import puppetdb --url https://puppetdb.example.net:8081",
 		Args:    args(cobra.NoArgs),
-		RunE:    func(c *cobra.Command, _ []string) error { return a.importPuppetDB(c.Context(), &i) },
+		RunE:    func(c *cobra.Command, _ []string) error { return importPuppetDB(c.Context(), a, &i) },
 	}
 	f := c.Flags()
 	f.StringVar(&i.given.URL, "url", "", "PuppetDB's `URL`, instead of the inventory's")
@@ -86,7 +86,7 @@ the two does not trust the other.`,
 	return c
 }
 
-func (a *app) importPuppetDB(ctx context.Context, i *puppetImport) error {
+func importPuppetDB(ctx context.Context, a *app, i *puppetImport) error {
 	if err := i.place(a.paths()); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (a *app) importPuppetDB(ctx context.Context, i *puppetImport) error {
 	}
 	after := inventory.Generated(found.Rows, comment(settings.Cluster))
 	o.Instead[i.out] = after
-	if err := a.fits(o, i.out); err != nil {
+	if err := checkImported(a, o, i.out); err != nil {
 		return err
 	}
 	changed := !bytes.Equal(before, after)
@@ -191,9 +191,9 @@ func (i *puppetImport) settings(c *inventory.Cluster) (inventory.PuppetDB, error
 	return s, nil
 }
 
-// fits judges the inventory with the file as it would be. What is wrong because of the
+// checkImported judges the inventory with the file as it would be. What is wrong because of the
 // file keeps it from being written; what else is wrong is told, as more may be to come.
-func (a *app) fits(o inventory.Options, out string) error {
+func checkImported(a *app, o inventory.Options, out string) error {
 	_, problems := o.Load(a.paths()...)
 	wrong := slices.DeleteFunc(slices.Clone(problems), func(p diag.Problem) bool {
 		return p.Severity != diag.Error || p.At == nil || filepath.Clean(p.At.File) != filepath.Clean(out)

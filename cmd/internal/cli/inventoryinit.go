@@ -24,7 +24,7 @@ type firstInventory struct {
 	next string // how the next command names it
 }
 
-func (a *app) inventoryInit() *cobra.Command {
+func inventoryInitCommand(a *app) *cobra.Command {
 	var i firstInventory
 	c := &cobra.Command{
 		Use:   "init HOST…",
@@ -53,7 +53,7 @@ Exit code 69: a host is unreachable; 77: a host refuses you, or its key is not k
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, hosts []string) error {
 			i.Hosts = hosts
-			return a.initInventory(c.Context(), &i)
+			return initInventory(c.Context(), a, &i)
 		},
 	}
 	f := c.Flags()
@@ -68,7 +68,7 @@ Exit code 69: a host is unreachable; 77: a host refuses you, or its key is not k
 	return c
 }
 
-func (a *app) initInventory(ctx context.Context, i *firstInventory) error {
+func initInventory(ctx context.Context, a *app, i *firstInventory) error {
 	if err := i.check(); err != nil {
 		return err
 	}
@@ -82,16 +82,16 @@ func (a *app) initInventory(ctx context.Context, i *firstInventory) error {
 		}
 	}
 	d, away, err := provision.DraftInventory(ctx, i.DraftRequest, a.runOptions(nil))
-	if err := a.unanswered(ctx, "could not be asked", away); err != nil {
+	if err := unanswered(ctx, a, "could not be asked", away); err != nil {
 		return err
 	}
 	if err != nil {
 		return err
 	}
-	if err := a.tryInventory(ctx, i, d); err != nil {
+	if err := tryInventory(ctx, a, i, d); err != nil {
 		return err
 	}
-	return a.writeFirst(i, d)
+	return writeFirst(a, i, d)
 }
 
 // check refuses what no host needs to be asked for.
@@ -166,7 +166,7 @@ func (i *firstInventory) place(paths []string) error {
 }
 
 // unanswered tells of hosts that did not answer; then nothing is written.
-func (a *app) unanswered(ctx context.Context, what string, away map[string]error) error {
+func unanswered(ctx context.Context, a *app, what string, away map[string]error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -180,7 +180,7 @@ func (a *app) unanswered(ctx context.Context, what string, away map[string]error
 
 // tryInventory loads the inventory and logs in to the hosts by it, as every later command
 // does: with the names, the addresses and sudo that it says.
-func (a *app) tryInventory(ctx context.Context, i *firstInventory, d provision.Draft) error {
+func tryInventory(ctx context.Context, a *app, i *firstInventory, d provision.Draft) error {
 	name := i.out
 	if name == "-" {
 		name = "cluster.hcl"
@@ -193,10 +193,10 @@ func (a *app) tryInventory(ctx context.Context, i *firstInventory, d provision.D
 		return err
 	}
 	s := provision.TakeSurvey(ctx, c, a.runOptions(nil))
-	return a.unanswered(ctx, "was reached, but not with the name, address and user that the inventory would have", s.Away)
+	return unanswered(ctx, a, "was reached, but not with the name, address and user that the inventory would have", s.Away)
 }
 
-func (a *app) writeFirst(i *firstInventory, d provision.Draft) error {
+func writeFirst(a *app, i *firstInventory, d provision.Draft) error {
 	for _, n := range d.Notes {
 		a.view.Note(n)
 	}

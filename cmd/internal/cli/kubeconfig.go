@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-func (a *app) kubeconfig() *cobra.Command {
+func kubeconfigCommand(a *app) *cobra.Command {
 	name := ""
 	c := &cobra.Command{
 		Use:   "kubeconfig [FILE]",
@@ -64,7 +64,7 @@ whose API server is ready. It is enough that one master answers.`,
 				return err
 			}
 			if file != nil {
-				return a.mergeKubeconfig(c, *file, login, len(given) > 0)
+				return mergeKubeconfig(a, c, *file, login, len(given) > 0)
 			}
 			if content, err = login.File(); err != nil {
 				return err
@@ -94,7 +94,7 @@ func kubeconfigFile(given []string, name string) (*kubeconfig.File, error) {
 
 // mergeKubeconfig adds the login to the file, and ends with a command that uses it. A file
 // that the user named has to be named to kubectl too.
-func (a *app) mergeKubeconfig(c *cobra.Command, file kubeconfig.File, login kubeconfig.Login, named bool) error {
+func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfig.File, login kubeconfig.Login, named bool) error {
 	again, use := c.CommandPath(), "kubectl"
 	if named {
 		again += " " + host.Quote(file.Path)

@@ -31,7 +31,7 @@ func takesLock(c *cobra.Command) bool { return c.Flags().Lookup("lock-wait") != 
 
 func (a *app) lockRequest(f lockFlags) provision.LockRequest {
 	return provision.LockRequest{
-		Reason: a.command.CommandPath() + reasonArgs(a.args), Wait: f.wait, Lease: f.lease, Without: f.without,
+		Reason: a.command.CommandPath() + reasonArgs(a.command.Flags().Args()), Wait: f.wait, Lease: f.lease, Without: f.without,
 		Waiting: func(e *provision.LockBusyError) { a.view.Note("waiting for the fleet's lock: " + e.Describe()) },
 	}
 }
@@ -45,7 +45,7 @@ func reasonArgs(args []string) string {
 	return text
 }
 
-func (a *app) lockShow() *cobra.Command {
+func lockShowCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
 		Use:   "show",
@@ -55,7 +55,7 @@ it changes hosts: on more than half of the masters. It needs no cluster and no A
 and only looks. Exit code 69: a master is away.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			s, err := a.askLock(c.Context())
+			s, err := readLock(c.Context(), a)
 			if err != nil {
 				return err
 			}
@@ -66,12 +66,12 @@ and only looks. Exit code 69: a master is away.`,
 		},
 	}
 	outputFlag(c, &format)
-	c.AddCommand(a.schema())
+	c.AddCommand(schemaCommand(a))
 	return c
 }
 
-// askLock asks who has the lock, and warns of masters that could not be asked.
-func (a *app) askLock(ctx context.Context) (provision.LockState, error) {
+// readLock asks who has the lock, and warns of masters that could not be asked.
+func readLock(ctx context.Context, a *app) (provision.LockState, error) {
 	cluster, err := a.load()
 	if err != nil {
 		return provision.LockState{}, err
@@ -84,7 +84,7 @@ func (a *app) askLock(ctx context.Context) (provision.LockState, error) {
 	return s, nil
 }
 
-func (a *app) lockBreak() *cobra.Command {
+func lockBreakCommand(a *app) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:   "break",
@@ -97,7 +97,7 @@ A lock need not be broken to be free: that of a drover that was killed is free w
 its lease ends, two minutes at most, and at once for who runs drover on the same machine.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			s, err := a.askLock(c.Context())
+			s, err := readLock(c.Context(), a)
 			if err != nil {
 				return err
 			}
@@ -118,14 +118,14 @@ its lease ends, two minutes at most, and at once for who runs drover on the same
 			if err := a.confirmName(c.Context(), s.Cluster, yes, fmt.Sprintf("Take the lock of the cluster %q from them?", s.Cluster), "not broken", "--auto-approve"); err != nil {
 				return err
 			}
-			return a.breakLock(c.Context(), s)
+			return breakLock(c.Context(), a, s)
 		},
 	}
 	c.Flags().BoolVar(&yes, "auto-approve", false, "do not ask")
 	return c
 }
 
-func (a *app) breakLock(ctx context.Context, s provision.LockState) error {
+func breakLock(ctx context.Context, a *app, s provision.LockState) error {
 	cluster, err := a.read()
 	if err != nil {
 		return err
@@ -144,7 +144,7 @@ func (a *app) breakLock(ctx context.Context, s provision.LockState) error {
 	return awayCode(untold)
 }
 
-func (a *app) history() *cobra.Command {
+func historyCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
 		Use:   "history",
@@ -173,6 +173,6 @@ last two hundred. One that was killed never ended. Exit code 69: a master is awa
 		},
 	}
 	outputFlag(c, &format)
-	c.AddCommand(a.schema())
+	c.AddCommand(schemaCommand(a))
 	return c
 }

@@ -26,7 +26,7 @@ func (a *app) keepLog() {
 	}
 	files, _ := inventory.Files(a.paths()...) // what is wrong with them is told when they are read
 	h := runlog.Header{
-		Command: strings.TrimPrefix(a.command.CommandPath(), a.command.Root().Name()+" "), Args: a.args, Flags: flagsGiven(a.command),
+		Command: strings.TrimPrefix(a.command.CommandPath(), a.command.Root().Name()+" "), Args: a.command.Flags().Args(), Flags: flagsGiven(a.command),
 		Inventory: files, InventorySHA256: runlog.Digest(files), Drover: ownVersion(), SudoUser: os.Getenv("SUDO_USER"), PID: os.Getpid(),
 	}
 	if u, err := user.Current(); err == nil {
@@ -117,7 +117,7 @@ func (a *app) lookAt(c *cobra.Command, cluster *inventory.Cluster, o operation.O
 	s, err := client.Plan(c.Context(), o)
 	p.Close()
 	if s != nil {
-		a.warnSince(s, nil, nil)
+		warnSince(a, s, nil, nil)
 	}
 	if err != nil {
 		client.Close()

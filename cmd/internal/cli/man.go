@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra/doc"
 )
 
-// man is for those who make packages of drover; --help does not list it.
-func (a *app) man() *cobra.Command {
+// manCommand is for those who make packages of drover; --help does not list it.
+func manCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:    "man DIR",
 		Short:  "Write a manual page of each command into a directory",

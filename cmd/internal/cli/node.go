@@ -18,7 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/operation/upgrade"
 )
 
-func (a *app) nodeAdd() *cobra.Command {
+func nodeAddCommand(a *app) *cobra.Command {
 	var run runFlags
 	c := &cobra.Command{
 		Use:   "add NAME…",
@@ -44,7 +44,7 @@ their session with it and the route to its address block.`,
 	return c
 }
 
-func (a *app) nodeRemove() *cobra.Command {
+func nodeRemoveCommand(a *app) *cobra.Command {
 	run := runFlags{done: "removed"}
 	var flags removeFlags
 	c := &cobra.Command{
@@ -79,7 +79,7 @@ it besides all else. What the inventory still names, the next apply adds again.`
 			cluster, err := a.load()
 			o := flags.options(names)
 			if err == nil {
-				err = a.checkRemoval(c, cluster, o)
+				err = checkRemoval(a, c, cluster, o)
 			}
 			if err != nil {
 				return err
@@ -93,7 +93,7 @@ it besides all else. What the inventory still names, the next apply adds again.`
 	return c
 }
 
-func (a *app) nodeDrain() *cobra.Command {
+func nodeDrainCommand(a *app) *cobra.Command {
 	run := runFlags{done: "drained"}
 	var flags drainFlags
 	c := &cobra.Command{
@@ -120,23 +120,23 @@ passes, it tells of every pod that is left what holds it.`,
 	return c
 }
 
-func (a *app) nodeCordon() *cobra.Command {
-	return a.serviceVerb(&cobra.Command{
+func nodeCordonCommand(a *app) *cobra.Command {
+	return schedulingCommand(a, &cobra.Command{
 		Use: "cordon NAME…", Short: "Keep new pods off nodes",
 		Long: "cordon keeps new pods off the nodes. What runs there goes on.",
 	}, func(nodes []string) operation.Operation { return drain.Cordon{Nodes: nodes} })
 }
 
-func (a *app) nodeUncordon() *cobra.Command {
-	return a.serviceVerb(&cobra.Command{
+func nodeUncordonCommand(a *app) *cobra.Command {
+	return schedulingCommand(a, &cobra.Command{
 		Use: "uncordon NAME…", Short: "Let pods on nodes again",
 		Long: `uncordon lets new pods on the nodes again, and service addresses, if a removal that
 did not come to its end has kept those away.`,
 	}, func(nodes []string) operation.Operation { return drain.Uncordon{Nodes: nodes} })
 }
 
-// serviceVerb is a verb that is asked for and taken back in a moment: it does not ask.
-func (a *app) serviceVerb(c *cobra.Command, of func(nodes []string) operation.Operation) *cobra.Command {
+// schedulingCommand is a verb that is asked for and taken back in a moment: it does not ask.
+func schedulingCommand(a *app, c *cobra.Command, of func(nodes []string) operation.Operation) *cobra.Command {
 	run := runFlags{yes: true}
 	c.Args = args(cobra.MinimumNArgs(1))
 	c.RunE = func(c *cobra.Command, names []string) error {
@@ -160,14 +160,14 @@ func (a *app) operate(c *cobra.Command, cluster *inventory.Cluster, o operation.
 	if run.shows == "" {
 		run.shows = a.fullPlan("")
 	}
-	return a.carryOut(c.Context(), s, nil, run)
+	return carryOut(c.Context(), a, s, nil, run)
 }
 
 // unique returns names in order, each once.
 func unique(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 // checkRemoval refuses what can be told to be wrong before any host is spoken to.
-func (a *app) checkRemoval(cmd *cobra.Command, c *inventory.Cluster, o remove.Options) error {
+func checkRemoval(a *app, cmd *cobra.Command, c *inventory.Cluster, o remove.Options) error {
 	if takesLock(cmd) { // else it only shows
 		if err := a.unattended("removes no host", "drover node remove NAME --auto-approve"); err != nil {
 			return err
@@ -324,9 +324,9 @@ func (f *pruneFlags) operation(a *app, cmd *cobra.Command, c *inventory.Cluster)
 	switch {
 	case len(f.names) > 0:
 		o := f.options(f.names)
-		return remove.Prune{Options: o}, a.checkRemoval(cmd, c, o)
+		return remove.Prune{Options: o}, checkRemoval(a, cmd, c, o)
 	case len(f.replaced) > 0:
-		return a.replacement(cmd, c, remove.Replace{Options: f.options(f.replaced), InWaves: true})
+		return replacement(a, cmd, c, remove.Replace{Options: f.options(f.replaced), InWaves: true})
 	case f.upgrade:
 		return upgrade.Operation{}, nil
 	}
@@ -359,7 +359,7 @@ func saysHow(c *cobra.Command) (name string) {
 
 // warnStillNamed tells of machines that were removed and that the inventory would have
 // join again.
-func (a *app) warnStillNamed(s *provision.Session) {
+func warnStillNamed(a *app, s *provision.Session) {
 	if names := s.StillNamed(); len(names) > 0 {
 		a.view.Warn("the inventory still names %s: take that out of it, or the next apply has it join again", strings.Join(names, ", "))
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/operation/remove"
 )
 
-func (a *app) nodeReplace() *cobra.Command {
+func nodeReplaceCommand(a *app) *cobra.Command {
 	run := runFlags{done: "replaced"}
 	var flags removeFlags
 	c := &cobra.Command{
@@ -52,7 +52,7 @@ speak for the new one, and a master's holds the cluster's keys.`,
 				return err
 			}
 			replace := remove.Replace{Options: flags.options(names)}
-			o, err := a.replacement(c, cluster, replace)
+			o, err := replacement(a, c, cluster, replace)
 			if err != nil {
 				return err
 			}
@@ -62,11 +62,11 @@ speak for the new one, and a master's holds the cluster's keys.`,
 			}
 			if waves := s.Waves(); len(waves) > 1 {
 				s.Close()
-				return a.inWaves(c, cluster, replace, waves, run)
+				return replaceInWaves(a, c, cluster, replace, waves, run)
 			}
 			defer s.Close()
 			run.shows = a.fullPlan(named("replace", replace.Names))
-			return a.carryOut(c.Context(), s, nil, run)
+			return carryOut(c.Context(), a, s, nil, run)
 		},
 	}
 	run.add(c)
@@ -74,8 +74,8 @@ speak for the new one, and a master's holds the cluster's keys.`,
 	return c
 }
 
-// inWaves replaces some of the nodes after the other. What fails ends it.
-func (a *app) inWaves(c *cobra.Command, cluster *inventory.Cluster, replace remove.Replace, waves [][]string, run runFlags) error {
+// replaceInWaves replaces some of the nodes after the other. What fails ends it.
+func replaceInWaves(a *app, c *cobra.Command, cluster *inventory.Cluster, replace remove.Replace, waves [][]string, run runFlags) error {
 	a.view.Warn("not all of them can be out of service at once, so they go in %d waves: what runs on those of one has room on the others", len(waves))
 	var changed error
 	for n, names := range waves {
@@ -98,7 +98,7 @@ func (a *app) inWaves(c *cobra.Command, cluster *inventory.Cluster, replace remo
 
 // replacement is what replaces hosts, by what they are. It refuses what can be told to be wrong before
 // any host is spoken to.
-func (a *app) replacement(cmd *cobra.Command, c *inventory.Cluster, o remove.Replace) (operation.Operation, error) {
+func replacement(a *app, cmd *cobra.Command, c *inventory.Cluster, o remove.Replace) (operation.Operation, error) {
 	if takesLock(cmd) { // else it only shows
 		if err := a.unattended("removes no host", "drover node replace NAME --auto-approve"); err != nil {
 			return nil, err

@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-func (a *app) facts() *cobra.Command {
+func factsCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
 		Use:   "facts",
@@ -24,7 +24,7 @@ the gist; -o json has all of it. It needs no cluster. Exit code 69: a host is aw
 				return err
 			}
 			s := provision.TakeSurvey(c.Context(), cluster, a.runOptions(nil))
-			if err := a.asked(c.Context(), s); err != nil {
+			if err := warnNotSurveyed(c.Context(), a, s); err != nil {
 				return err
 			}
 			if err := a.view.Facts(s, format); err != nil {
@@ -37,7 +37,7 @@ the gist; -o json has all of it. It needs no cluster. Exit code 69: a host is aw
 	return c
 }
 
-func (a *app) preflight() *cobra.Command {
+func preflightCommand(a *app) *cobra.Command {
 	var format view.Format
 	on := failOnError
 	c := &cobra.Command{
@@ -72,7 +72,7 @@ away, whatever was found on the others.`,
 				return err
 			}
 			s, problems, err := provision.TakePreflight(c.Context(), cluster, a.runOptions(nil))
-			if err := a.asked(c.Context(), s); err != nil {
+			if err := warnNotSurveyed(c.Context(), a, s); err != nil {
 				return err
 			}
 			if err != nil {
@@ -91,13 +91,13 @@ away, whatever was found on the others.`,
 		},
 	}
 	outputFlag(c, &format)
-	c.AddCommand(a.schema())
+	c.AddCommand(schemaCommand(a))
 	c.Flags().Var(&on, "fail-on", "exit with code 4 on warnings: error or warn")
 	return c
 }
 
-// asked warns of hosts that could not be asked what they are.
-func (a *app) asked(ctx context.Context, s provision.Survey) error {
+// warnNotSurveyed warns of hosts that could not be asked what they are.
+func warnNotSurveyed(ctx context.Context, a *app, s provision.Survey) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}

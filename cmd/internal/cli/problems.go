@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// clear shows what the checks of a plan find, and refuses the run when a problem stops it.
-func (a *app) clear(ctx context.Context, s *provision.Session, done string) error {
+// runChecks shows what the checks of a plan find, and refuses the run when a problem stops it.
+func runChecks(ctx context.Context, a *app, s *provision.Session, done string) error {
 	for _, check := range s.PlanChecks() {
 		problems, err := check.Judge(ctx, s.Plan)
 		if err != nil {
@@ -26,8 +26,8 @@ func (a *app) clear(ctx context.Context, s *provision.Session, done string) erro
 	return nil
 }
 
-// foretell warns of what clear would find when a command carries the plan out.
-func (a *app) foretell(ctx context.Context, s *provision.Session, command string) error {
+// previewChecks warns of what clear would find when a command carries the plan out.
+func previewChecks(ctx context.Context, a *app, s *provision.Session, command string) error {
 	for _, check := range s.PlanChecks() {
 		problems, err := check.Ahead(ctx, s.Plan)
 		a.view.Foretold(command, check.Name, problems)

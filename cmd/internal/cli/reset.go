@@ -6,7 +6,7 @@ import (
 	"github.com/droverctl/drover/provision/operation/reset"
 )
 
-func (a *app) reset() *cobra.Command {
+func resetCommand(a *app) *cobra.Command {
 	var o reset.Operation
 	var confirm string
 	run := runFlags{done: "reset", onlyShown: true, asks: question{"Remove all this? It cannot be undone.", "not reset", "--confirm=NAME"}}

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// schema is a command below one that writes JSON.
-func (a *app) schema() *cobra.Command {
+// schemaCommand is a command below one that writes JSON.
+func schemaCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
 		Short: "Print the JSON schema of what -o json writes",

@@ -58,7 +58,7 @@ func (w *settling) stands(ctx context.Context) (moved bool, err error) {
 	if err := w.approved.covers(w.session.Plan); err != nil {
 		return w.moved(ctx), err
 	}
-	if err := w.nobodyGoes(w.session.Plan); err != nil {
+	if err := forbidRemovals(w.app, w.session.Plan); err != nil {
 		return false, err
 	}
 	if !w.shown {
@@ -70,7 +70,7 @@ func (w *settling) stands(ctx context.Context) (moved bool, err error) {
 	if w.moved(ctx) {
 		return true, nil
 	}
-	err = w.clear(ctx, w.session, w.run.done)
+	err = runChecks(ctx, w.app, w.session, w.run.done)
 	return err != nil && w.moved(ctx), err
 }
 
@@ -126,7 +126,7 @@ func (w *settling) again() error {
 	if err != nil {
 		return err
 	}
-	w.warnSince(s, w.session.Away, w.session.Warnings)
+	warnSince(w.app, s, w.session.Away, w.session.Warnings)
 	if len(drift) > 0 && w.run.yes && w.run.onlyShown {
 		return errors.New("nothing was removed: another drover changed what there is to remove in the meantime: run it again and look at it")
 	}
@@ -150,7 +150,7 @@ func (w *settling) letGo() {
 
 // warnSince tells what could not be looked at, and what somebody should know, as far as
 // the look before has not told it.
-func (a *app) warnSince(s *provision.Session, away map[string]error, warnings []string) {
+func warnSince(a *app, s *provision.Session, away map[string]error, warnings []string) {
 	now := maps.Clone(s.Away)
 	maps.DeleteFunc(now, func(name string, _ error) bool { return away[name] != nil })
 	what := "is left out"

@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-func (a *app) status() *cobra.Command {
+func statusCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
 		Use:   "status",
@@ -22,7 +22,7 @@ name, it says what to do, and shows all else. It only looks. Exit code 0: all is
 2: something is not; 69: a host is away.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			s, err := a.open(c)
+			s, err := inspect(a, c)
 			if err != nil {
 				return err
 			}
@@ -35,13 +35,13 @@ name, it says what to do, and shows all else. It only looks. Exit code 0: all is
 		},
 	}
 	outputFlag(c, &format)
-	c.AddCommand(a.schema())
+	c.AddCommand(schemaCommand(a))
 	return c
 }
 
-// open opens a session for a verb that only looks. What is away the verb tells by
+// inspect opens a session for a verb that only looks. What is away the verb tells by
 // itself.
-func (a *app) open(c *cobra.Command) (*provision.Session, error) {
+func inspect(a *app, c *cobra.Command) (*provision.Session, error) {
 	cluster, err := a.load()
 	if err != nil {
 		return nil, err

@@ -6,7 +6,7 @@ import (
 	"github.com/droverctl/drover/provision/operation/upgrade"
 )
 
-func (a *app) upgrade() *cobra.Command {
+func upgradeCommand(a *app) *cobra.Command {
 	run := runFlags{done: "upgraded"}
 	c := &cobra.Command{
 		Use:   "upgrade",

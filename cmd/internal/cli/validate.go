@@ -35,7 +35,7 @@ func (f *failOn) Set(s string) error {
 func (f *failOn) Type() string    { return "severity" }
 func (f *failOn) Words() []string { return []string{string(failOnError), string(failOnWarn)} }
 
-func (a *app) validate() *cobra.Command {
+func validateCommand(a *app) *cobra.Command {
 	var format view.Format
 	on := failOnError
 	c := &cobra.Command{

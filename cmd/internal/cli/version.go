@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-func (a *app) version() *cobra.Command {
+func versionCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
 		Use:   "version",
