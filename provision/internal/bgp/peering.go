@@ -18,11 +18,7 @@ type Peering struct {
 	PodCIDR     netip.Prefix
 	ServiceCIDR netip.Prefix
 	BlockSize   int
-	Password    inventory.Secret
-	NoPassword  bool // remove the password; otherwise an existing one stays
-	// Reveal includes the password in the configuration. Otherwise there is a comment in its place,
-	// which changes nothing when it is pasted.
-	Reveal bool
+	Auth
 	// Neighbors are the hosts of the inventory, and other members of the cluster, which keep their
 	// sessions.
 	Neighbors []Neighbor
@@ -36,6 +32,15 @@ type Peering struct {
 	// Reported by the BIG-IP, see Heeding.
 	routes   []Route
 	sessions []Session
+}
+
+// Auth is how the TCP MD5 password of the sessions is configured.
+type Auth struct {
+	Password   inventory.Secret
+	NoPassword bool // remove the password; otherwise an existing one stays
+	// Reveal includes the password in the configuration. Otherwise there is a comment in its place,
+	// which changes nothing when it is pasted.
+	Reveal bool
 }
 
 // Neighbor is a host of the cluster.
@@ -58,7 +63,7 @@ func New(c *inventory.Cluster, b inventory.BigIP) Peering {
 		Cluster: c.Name, BigIP: b.Name, RouterID: b.PeerAddress,
 		LocalAS: b.ASNumber, ClusterAS: c.Calico.ASNumber,
 		PodCIDR: c.PodCIDR, ServiceCIDR: c.ServiceCIDR, BlockSize: c.Calico.BlockSize,
-		Password: b.Password, NoPassword: b.NoPassword,
+		Auth: Auth{Password: b.Password, NoPassword: b.NoPassword},
 	}
 	for _, h := range c.KubeMasters {
 		p.Neighbors = append(p.Neighbors, Neighbor{Name: h.Name, Address: h.Address})

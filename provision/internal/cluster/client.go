@@ -28,8 +28,8 @@ type Master struct {
 
 // Client is a client of a cluster. It is safe for concurrent use.
 type Client struct {
-	Masters []Master // the connected masters
-	Port    uint16   // of the API servers
+	Masters Masters // the connected masters
+	Port    uint16  // of the API servers
 	Bundle  *trust.Bundle
 	Now     func() time.Time
 	// Permit is called before each write. nil permits all writes.
@@ -39,8 +39,8 @@ type Client struct {
 	exists   bool
 	clients  map[string]client
 	replaced []*kube.Client // replaced clients, which may still be in use
-	last     string         // the master that answered last
 
+	affinity affinity
 	requests coalescer
 	snapshot *snapshot // nil: nothing is cached
 }
@@ -85,13 +85,13 @@ func (a *Client) API(ctx context.Context) (*kube.Client, error) {
 // ready returns a client of the first API server that is ready.
 func (a *Client) ready(ctx context.Context) (*kube.Client, error) {
 	var errs []error
-	for _, m := range a.preferred() {
+	for _, m := range a.affinity.preferred(a.Masters) {
 		c, err := a.APIOf(ctx, m.Name)
 		if err == nil {
 			err = a.Ready(ctx, m.Name)
 		}
 		if err == nil {
-			a.prefer(m.Name)
+			a.affinity.prefer(m.Name)
 			return c, nil
 		}
 		errs = append(errs, err)
@@ -149,7 +149,7 @@ func (a *Client) APIOf(_ context.Context, master string) (*kube.Client, error) {
 	if c := a.clients[master]; c.Client != nil && now.Before(c.until) {
 		return c.Client, nil
 	}
-	m, err := a.master(master)
+	m, err := a.Masters.named(master)
 	if err != nil {
 		return nil, err
 	}
@@ -195,8 +195,11 @@ func (a *Client) Close() {
 	a.clients, a.replaced = nil, nil
 }
 
-func (a *Client) master(name string) (Master, error) {
-	for _, m := range a.Masters {
+// Masters are the masters through which a client reaches the cluster.
+type Masters []Master
+
+func (ms Masters) named(name string) (Master, error) {
+	for _, m := range ms {
 		if m.Name == name {
 			return m, nil
 		}
@@ -204,11 +207,17 @@ func (a *Client) master(name string) (Master, error) {
 	return Master{}, fmt.Errorf("master %s is not connected", name)
 }
 
-func (a *Client) preferred() []Master {
+// affinity remembers the master that answered last, so that it is tried first.
+type affinity struct {
+	mu   sync.Mutex
+	last string
+}
+
+func (a *affinity) preferred(masters Masters) []Master {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var first, rest []Master
-	for _, m := range a.Masters {
+	for _, m := range masters {
 		if m.Name == a.last {
 			first = append(first, m)
 		} else {
@@ -218,7 +227,7 @@ func (a *Client) preferred() []Master {
 	return append(first, rest...)
 }
 
-func (a *Client) prefer(name string) {
+func (a *affinity) prefer(name string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.last = name

@@ -11,8 +11,10 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/trust"
 )
 
 // etcdPort is etcd's client port.
@@ -31,7 +33,7 @@ func (a *Client) EtcdHealthy(ctx context.Context, but ...string) error {
 	errs := make([]error, len(asked))
 	var wg sync.WaitGroup
 	for i, m := range asked {
-		wg.Go(func() { errs[i] = a.etcdHealth(ctx, m) })
+		wg.Go(func() { errs[i] = m.etcdHealth(ctx, a.Bundle, a.Now()) })
 	}
 	wg.Wait()
 	return errors.Join(errs...)
@@ -39,20 +41,20 @@ func (a *Client) EtcdHealthy(ctx context.Context, but ...string) error {
 
 // EtcdHealthyOn returns nil if etcd is healthy on one master.
 func (a *Client) EtcdHealthyOn(ctx context.Context, master string) error {
-	m, err := a.master(master)
+	m, err := a.Masters.named(master)
 	if err != nil {
 		return err
 	}
-	return a.etcdHealth(ctx, m)
+	return m.etcdHealth(ctx, a.Bundle, a.Now())
 }
 
 // etcdHealth queries one member. A member that has run out of space still answers reads, so it
 // counts as healthy: writes fail with their own error.
-func (a *Client) etcdHealth(ctx context.Context, m Master) error {
+func (m Master) etcdHealth(ctx context.Context, keys *trust.Bundle, now time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()
-	ca := a.Bundle.Authority(pki.EtcdCA)
-	cert, key, err := a.Bundle.Access(pki.EtcdCA, a.Now())
+	ca := keys.Authority(pki.EtcdCA)
+	cert, key, err := keys.Access(pki.EtcdCA, now)
 	if err != nil {
 		return fmt.Errorf("create drover's client certificate for etcd: %w", err)
 	}

@@ -31,7 +31,7 @@ func (a *Client) Etcd() (*etcd.Client, error) {
 		endpoints = append(endpoints, "https://"+netip.AddrPortFrom(m.Address, etcdPort).String())
 	}
 	return etcd.Connect(etcd.Config{
-		Endpoints: endpoints, CA: ca.CertPEM(), Cert: cert, Key: key, Dial: a.dialMember, Timeout: readyLimit,
+		Endpoints: endpoints, CA: ca.CertPEM(), Cert: cert, Key: key, Dial: a.Masters.dialMember, Timeout: readyLimit,
 		Permit: a.root().Permit,
 	})
 }
@@ -70,10 +70,10 @@ func (a *Client) CanStopEtcd(ctx context.Context, master string) error {
 
 // dialMember connects to a member through its own master. If that master is not connected, it uses
 // another one: the member can be healthy even if SSH to its host fails.
-func (a *Client) dialMember(ctx context.Context, network, addr string) (net.Conn, error) {
-	by := a.Masters[0]
+func (ms Masters) dialMember(ctx context.Context, network, addr string) (net.Conn, error) {
+	by := ms[0]
 	if to, err := netip.ParseAddrPort(addr); err == nil {
-		for _, m := range a.Masters {
+		for _, m := range ms {
 			if m.Address == to.Addr() {
 				by = m
 			}

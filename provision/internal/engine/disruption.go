@@ -8,11 +8,11 @@ import (
 )
 
 // disrupts reports whether a change affects a resource that is in service.
-func (r *run) disrupts(c plan.Change) bool {
+func (sc *schedule) disrupts(c plan.Change) bool {
 	if c.Action == plan.Create || c.Action == plan.Look {
 		return false
 	}
-	disruptable, ok := r.Resources[c.ID].(resource.Disruptable)
+	disruptable, ok := sc.Resources[c.ID].(resource.Disruptable)
 	return !ok || !disruptable.OutOfService(c.Before)
 }
 

@@ -51,8 +51,12 @@ func (e Engine) Run(ctx context.Context, p plan.Plan) report.Report {
 	work, release := Finish(ctx, e.Grace)
 	defer release()
 	r := &run{
-		Engine: e, ctx: ctx, work: work, running: map[plan.ID]bool{}, nodes: map[plan.ID]*node{}, hostSlots: map[string]*slots{}, largeSlots: map[string]*slots{},
-		queues: map[string]*queue{}, batches: map[string]*batch{}, failedHosts: map[string]error{}, haltedSerials: map[string]error{}, sessions: map[string]*hostSession{},
+		schedule: schedule{
+			Engine: e, nodes: map[plan.ID]*node{}, hostSlots: map[string]*slots{}, largeSlots: map[string]*slots{},
+			queues: map[string]*queue{}, sessions: map[string]*hostSession{},
+		},
+		ctx: ctx, work: work, running: map[plan.ID]bool{},
+		batches: map[string]*batch{}, failedHosts: map[string]error{}, haltedSerials: map[string]error{},
 	}
 	stopReporting := r.reportStop()
 	r.build(p)
@@ -86,22 +90,27 @@ type node struct {
 
 // run is the state of one call of Run.
 type run struct {
-	Engine
-	ctx           context.Context // ends when the run is stopped
-	work          context.Context // for running changes; ends after the grace period
-	nodes         map[plan.ID]*node
-	hostSlots     map[string]*slots
-	largeSlots    map[string]*slots       // slots for large changes, by host
-	queues        map[string]*queue       // queues of rolling changes, by Serial
-	batches       map[string]*batch       // files to write, by host
-	sessions      map[string]*hostSession // by host
-	headStartOver chan struct{}           // closed when the head start is over
-	wg            sync.WaitGroup
+	schedule
+	ctx     context.Context   // ends when the run is stopped
+	work    context.Context   // for running changes; ends after the grace period
+	batches map[string]*batch // files to write, by host
+	wg      sync.WaitGroup
 
 	mu            sync.Mutex
 	failedHosts   map[string]error // why no further changes start on a host
 	haltedSerials map[string]error // why no further changes with a Serial start
 	running       map[plan.ID]bool
+}
+
+// schedule is the dependency graph of a plan, with the slots and queues that limit its concurrency.
+type schedule struct {
+	Engine
+	nodes         map[plan.ID]*node
+	hostSlots     map[string]*slots
+	largeSlots    map[string]*slots       // slots for large changes, by host
+	queues        map[string]*queue       // queues of rolling changes, by Serial
+	sessions      map[string]*hostSession // by host
+	headStartOver chan struct{}           // closed when the head start is over
 }
 
 // build builds the graph of the pending changes and starts it. Resources that are already as wanted
@@ -135,9 +144,9 @@ func (r *run) build(p plan.Plan) {
 }
 
 // roots returns the changes that come after no other one.
-func (r *run) roots() []*node {
+func (sc *schedule) roots() []*node {
 	var out []*node
-	for _, n := range r.nodes {
+	for _, n := range sc.nodes {
 		if n.waitsFor.Load() == 0 {
 			out = append(out, n)
 		}
@@ -169,9 +178,9 @@ const apiChanges = 16
 
 // rank computes the length of the chain after each change, and how many changes each host expects
 // at the beginning.
-func (r *run) rank(p plan.Plan) {
+func (sc *schedule) rank(p plan.Plan) {
 	for _, c := range slices.Backward(p.Changes) {
-		n := r.nodes[c.ID]
+		n := sc.nodes[c.ID]
 		if n == nil {
 			continue
 		}
@@ -179,7 +188,7 @@ func (r *run) rank(p plan.Plan) {
 		for _, need := range before {
 			need.rank = max(need.rank, n.rank+1)
 		}
-		if at := r.slots(c); len(before) == 0 && len(at) == 1 && n.turn == nil && !r.waitsForHeadStart(n) {
+		if at := sc.slots(c); len(before) == 0 && len(at) == 1 && n.turn == nil && !sc.waitsForHeadStart(n) {
 			at[0].expected++
 		}
 	}
@@ -273,15 +282,15 @@ func notDone(need *node) error {
 // none, nor do changes that only wait. Large changes have slots of their own, so that small ones do
 // not wait for them. A rolling change gets its turn first, so that it does not occupy a slot while
 // it waits.
-func (r *run) slots(c plan.Change) []*slots {
+func (sc *schedule) slots(c plan.Change) []*slots {
 	var out []*slots
-	_, written := r.Resources[c.ID].(resource.FileSet)
+	_, written := sc.Resources[c.ID].(resource.FileSet)
 	switch host := c.ID.Host(); {
-	case written, r.onlyWaits(c.ID):
-	case r.isLarge(c.ID):
-		out = append(out, r.largeSlots[host])
+	case written, sc.onlyWaits(c.ID):
+	case sc.isLarge(c.ID):
+		out = append(out, sc.largeSlots[host])
 	default:
-		out = append(out, r.hostSlots[host])
+		out = append(out, sc.hostSlots[host])
 	}
 	return out
 }
@@ -366,8 +375,8 @@ func (r *run) leave(c plan.Change, kind report.Kind, err error) report.Outcome {
 
 // onlyWaits reports whether a change only waits for something outside of drover, for up to a quarter
 // of an hour. Other changes must not be delayed by it, nor be affected by its failure.
-func (r *run) onlyWaits(id plan.ID) bool {
-	p, ok := r.Resources[id].(interface{ ChangesNothing() bool })
+func (sc *schedule) onlyWaits(id plan.ID) bool {
+	p, ok := sc.Resources[id].(interface{ ChangesNothing() bool })
 	return ok && p.ChangesNothing()
 }
 
@@ -377,7 +386,7 @@ func (r *run) hostError(id plan.ID) error {
 	return r.failedHosts[id.Host()]
 }
 
-func (r *run) emit(e report.Event) {
-	e.Time = r.Now()
-	r.Sink.Event(e)
+func (e Engine) emit(event report.Event) {
+	event.Time = e.Now()
+	e.Sink.Event(event)
 }

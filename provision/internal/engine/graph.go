@@ -13,7 +13,7 @@ import (
 //
 // A unit that has run before and is down now is started regardless of the cluster's health: it does
 // not wait for conditions, nor for API objects that exist, but only for the changes before those.
-func (r *run) connect(p plan.Plan) {
+func (sc *schedule) connect(p plan.Plan) {
 	behind := map[plan.ID]map[*node]bool{} // changes before a resource that is already as wanted
 	beyond := map[*node]map[*node]bool{}   // changes before a passable change that are not passable themselves
 	past := func(set map[*node]bool) map[*node]bool {
@@ -30,13 +30,13 @@ func (r *run) connect(p plan.Plan) {
 	for _, c := range p.Changes {
 		needs, after := map[*node]bool{}, map[*node]bool{}
 		for _, id := range slices.Concat(c.Needs, c.Triggers, c.Reflects) {
-			if n := r.nodes[id]; n != nil {
+			if n := sc.nodes[id]; n != nil {
 				needs[n] = true
 				continue
 			}
 			maps.Copy(after, behind[id])
 		}
-		n := r.nodes[c.ID]
+		n := sc.nodes[c.ID]
 		if n == nil {
 			maps.Copy(after, needs)
 			behind[c.ID] = after
@@ -46,7 +46,7 @@ func (r *run) connect(p plan.Plan) {
 			beyond[n] = past(needs)
 			maps.Copy(beyond[n], past(after))
 		}
-		if r.down(c) {
+		if sc.down(c) {
 			after = past(after)
 			for need := range needs {
 				if passable(need.change) {

@@ -12,15 +12,15 @@ import (
 const headStart = 10 * time.Second
 
 // commonConditions returns the conditions that most hosts wait for, such as an API that answers.
-func (r *run) commonConditions() []*node {
+func (sc *schedule) commonConditions() []*node {
 	var out []*node
-	for _, n := range r.nodes {
+	for _, n := range sc.nodes {
 		if !n.change.Condition || n.change.ID.Host() != plan.ClusterHost {
 			continue
 		}
 		waiting := map[string]bool{}
 		walk([]*node{n}, func(n *node) []*node { return n.dependents }, func(n *node) { waiting[n.change.ID.Host()] = true })
-		if len(waiting) > len(r.hostSlots)/2+1 {
+		if len(waiting) > len(sc.hostSlots)/2+1 {
 			out = append(out, n)
 		}
 	}
@@ -76,18 +76,18 @@ func (r *run) giveHeadStart() {
 const largePerHost = 2
 
 // isLarge reports whether a change takes long because of the size of its data.
-func (r *run) isLarge(id plan.ID) bool {
-	l, ok := r.Resources[id].(interface{ Large() bool })
+func (sc *schedule) isLarge(id plan.ID) bool {
+	l, ok := sc.Resources[id].(interface{ Large() bool })
 	return ok && l.Large()
 }
 
 // waitsForHeadStart reports whether a change must wait until the head start is over.
-func (r *run) waitsForHeadStart(n *node) bool {
-	if n.headStart || !r.isLarge(n.change.ID) {
+func (sc *schedule) waitsForHeadStart(n *node) bool {
+	if n.headStart || !sc.isLarge(n.change.ID) {
 		return false
 	}
 	select {
-	case <-r.headStartOver:
+	case <-sc.headStartOver:
 		return false
 	default:
 		return true

@@ -17,24 +17,24 @@ type hostSession struct {
 }
 
 // countChange counts a change of a host. Changes that only wait are not counted: they would delay Leave.
-func (r *run) countChange(id plan.ID) {
-	if id.Host() == plan.ClusterHost || r.onlyWaits(id) {
+func (sc *schedule) countChange(id plan.ID) {
+	if id.Host() == plan.ClusterHost || sc.onlyWaits(id) {
 		return
 	}
-	v := r.sessions[id.Host()]
+	v := sc.sessions[id.Host()]
 	if v == nil {
 		v = &hostSession{entering: make(chan struct{})}
-		r.sessions[id.Host()] = v
+		sc.sessions[id.Host()] = v
 	}
 	v.remaining.Add(1)
 }
 
 // session returns the visit that a change belongs to, or nil.
-func (r *run) session(id plan.ID) *hostSession {
-	if r.onlyWaits(id) {
+func (sc *schedule) session(id plan.ID) *hostSession {
+	if sc.onlyWaits(id) {
 		return nil
 	}
-	return r.sessions[id.Host()]
+	return sc.sessions[id.Host()]
 }
 
 // enterHost calls Enter for the first change of a host; the others wait for the result. A stop cancels

@@ -32,11 +32,11 @@ func (r *run) observeAgain(res resource.Resource, id plan.ID, waiting func(strin
 }
 
 // inlineProbe returns a probe that can be appended to the last command of a change.
-func (r *run) inlineProbe(host string, scope facts.Scope) *resource.InlineProbe {
-	if host == plan.ClusterHost || r.ProbeScript == nil {
+func (e Engine) inlineProbe(host string, scope facts.Scope) *resource.InlineProbe {
+	if host == plan.ClusterHost || e.ProbeScript == nil {
 		return nil
 	}
-	script := r.ProbeScript(host, scope)
+	script := e.ProbeScript(host, scope)
 	if script == "" {
 		return nil
 	}
@@ -73,10 +73,10 @@ func verify(c plan.Change, have plan.State, err error) error {
 }
 
 // observe observes a resource again.
-func (r *run) observe(ctx context.Context, res resource.Resource, id plan.ID) (plan.State, error) {
-	seen := resource.Observation{Cluster: r.Env.Cluster}
+func (e Engine) observe(ctx context.Context, res resource.Resource, id plan.ID) (plan.State, error) {
+	seen := resource.Observation{Cluster: e.Env.Cluster}
 	if name := id.Host(); name != plan.ClusterHost {
-		snap, err := r.Look(ctx, name, res.Scope())
+		snap, err := e.Look(ctx, name, res.Scope())
 		if err != nil {
 			return nil, err
 		}

@@ -36,51 +36,51 @@ type queue struct {
 const minParallel = 4
 
 // buildQueues assigns turns to the rolling changes and to the files that only they read.
-func (r *run) buildQueues(p plan.Plan) {
+func (sc *schedule) buildQueues(p plan.Plan) {
 	readers := map[*node]int{}
-	for _, n := range r.nodes {
+	for _, n := range sc.nodes {
 		for _, id := range n.change.Triggers {
-			if input := r.nodes[id]; input != nil {
+			if input := sc.nodes[id]; input != nil {
 				readers[input]++
 			}
 		}
 	}
 	for _, c := range p.Pending() {
-		n := r.nodes[c.ID]
+		n := sc.nodes[c.ID]
 		if c.Serial == "" {
 			continue
 		}
-		l := r.queues[c.Serial]
+		l := sc.queues[c.Serial]
 		if l == nil {
 			l = &queue{slots: slots{free: 1}, maxSlots: 1, trialsDone: make(chan struct{})}
-			r.queues[c.Serial] = l
+			sc.queues[c.Serial] = l
 		}
-		wide := resource.RampsUp(r.Resources[c.ID])
+		wide := resource.RampsUp(sc.Resources[c.ID])
 		if wide {
-			l.maxSlots = max(minParallel, len(r.Env.Hosts)/10)
+			l.maxSlots = max(minParallel, len(sc.Env.Hosts)/10)
 		}
-		due := r.pendingInputs(n)
-		if wide && r.down(c) { // it is out of service, so it can be tried at once
-			if len(due)+len(n.needs)+len(n.after) == 0 && r.neverStarted(c) { // otherwise it could wait for a change that waits for it
+		due := sc.pendingInputs(n)
+		if wide && sc.down(c) { // it is out of service, so it can be tried at once
+			if len(due)+len(n.needs)+len(n.after) == 0 && sc.neverStarted(c) { // otherwise it could wait for a change that waits for it
 				n.trialFor = l
 				l.trials.Add(1)
 			}
 			continue
 		}
-		if !r.disrupts(c) {
+		if !sc.disrupts(c) {
 			continue
 		}
 		n.turn = &turn{of: n}
 		for _, input := range due {
-			if r.down(c) { // others may be down for the same reason, and need each other to start
+			if sc.down(c) { // others may be down for the same reason, and need each other to start
 				break
 			}
-			if readers[input] == 1 && resource.InTurn(r.Resources[c.ID], r.Resources[input.change.ID]) {
+			if readers[input] == 1 && resource.InTurn(sc.Resources[c.ID], sc.Resources[input.change.ID]) {
 				input.turn = n.turn
 			}
 		}
 	}
-	for _, l := range r.queues {
+	for _, l := range sc.queues {
 		if l.trials.Load() == 0 {
 			close(l.trialsDone)
 		}
@@ -88,10 +88,10 @@ func (r *run) buildQueues(p plan.Plan) {
 }
 
 // pendingInputs returns the pending changes of the inputs of a unit.
-func (r *run) pendingInputs(n *node) []*node {
+func (sc *schedule) pendingInputs(n *node) []*node {
 	var out []*node
 	for _, id := range n.change.Triggers {
-		if input := r.nodes[id]; input != nil {
+		if input := sc.nodes[id]; input != nil {
 			out = append(out, input)
 		}
 	}
@@ -99,14 +99,14 @@ func (r *run) pendingInputs(n *node) []*node {
 }
 
 // down reports whether a unit is not running, even if systemd keeps restarting it.
-func (r *run) down(c plan.Change) bool {
-	d, ok := r.Resources[c.ID].(interface{ Down(before plan.State) bool })
+func (sc *schedule) down(c plan.Change) bool {
+	d, ok := sc.Resources[c.ID].(interface{ Down(before plan.State) bool })
 	return ok && c.Action != plan.Create && d.Down(c.Before)
 }
 
 // neverStarted reports whether a unit has never run with its wanted inputs.
-func (r *run) neverStarted(c plan.Change) bool {
-	u, ok := r.Resources[c.ID].(interface{ Untried(before plan.State) bool })
+func (sc *schedule) neverStarted(c plan.Change) bool {
+	u, ok := sc.Resources[c.ID].(interface{ Untried(before plan.State) bool })
 	return ok && u.Untried(c.Before)
 }
 
@@ -139,14 +139,14 @@ func (r *run) awaitTurn(t *turn) error {
 }
 
 // endTurn ends the turn of a change. After a success, more hosts may be changed at once.
-func (r *run) endTurn(n *node, succeeded bool) {
+func (sc *schedule) endTurn(n *node, succeeded bool) {
 	if l := n.trialFor; l != nil && l.trials.Add(-1) == 0 {
 		close(l.trialsDone)
 	}
 	if !n.isRolling() || !n.turn.active {
 		return
 	}
-	l := r.queues[n.change.Serial]
+	l := sc.queues[n.change.Serial]
 	l.release()
 	if succeeded {
 		l.grow(l.maxSlots)

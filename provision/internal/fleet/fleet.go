@@ -39,13 +39,13 @@ type Options struct {
 
 // Fleet holds the connections of a run. It is safe for concurrent use.
 type Fleet struct {
-	cluster  *inventory.Cluster
-	opts     Options
+	cluster *inventory.Cluster
+	opts    Options
+	agentCache
 	hostKeys *hostKeys // nil unless host keys come from PuppetDB
 
-	mu     sync.Mutex
-	conns  map[string]*connection
-	agents map[string]puppet.Agent // the Puppet agents of probed hosts
+	mu    sync.Mutex
+	conns map[string]*connection
 }
 
 // connection is an SSH connection with the inventory address that it was made for.
@@ -75,7 +75,7 @@ func New(c *inventory.Cluster, o Options) *Fleet {
 			})
 		}
 	}
-	return &Fleet{cluster: c, opts: o, hostKeys: newHostKeys(c, o), conns: map[string]*connection{}, agents: map[string]puppet.Agent{}}
+	return &Fleet{cluster: c, opts: o, hostKeys: newHostKeys(c, o), conns: map[string]*connection{}, agentCache: agentCache{agents: map[string]puppet.Agent{}}}
 }
 
 // Close ends the connections.

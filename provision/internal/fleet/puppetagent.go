@@ -83,18 +83,24 @@ func (p *PuppetAgents) emit(kind report.Kind, text string) {
 	p.sink.Event(report.Event{Time: p.fleet.opts.Now(), Kind: kind, Text: text})
 }
 
+// agentCache holds what probes have found out about Puppet agents, by host.
+type agentCache struct {
+	mu     sync.Mutex
+	agents map[string]puppet.Agent
+}
+
 // agent returns what is known about a host's agent.
-func (f *Fleet) agent(name string) puppet.Agent {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.agents[name]
+func (c *agentCache) agent(name string) puppet.Agent {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.agents[name]
 }
 
 // KnowAgent records a host's agent after a probe. If a names only the same program, the details that are already known are kept.
-func (f *Fleet) KnowAgent(name string, a puppet.Agent) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if a != (puppet.Agent{Program: f.agents[name].Program}) {
-		f.agents[name] = a
+func (c *agentCache) KnowAgent(name string, a puppet.Agent) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if a != (puppet.Agent{Program: c.agents[name].Program}) {
+		c.agents[name] = a
 	}
 }

@@ -40,12 +40,7 @@ type Unit struct {
 	// succeeds. The check can thus compare the state before and after the start. nil means no
 	// check.
 	Ready func(ctx context.Context, w Env, a plan.Action) func(context.Context) error
-	// Prepare is a script that prepares the host for a start with new inputs. It may stop the unit.
-	// It must do nothing when nothing needs to be prepared.
-	Prepare string
-	// SmokeTest is a script that runs once after each start. It fails with a message if the unit runs
-	// but does not work.
-	SmokeTest string
+	Hooks
 	// RampUp means that several hosts may be changed at once after the first one succeeded.
 	RampUp bool
 	// MinUptime is how long a restarted unit must run to count as started. It must be long enough for
@@ -56,6 +51,16 @@ type Unit struct {
 	Upgraded bool
 
 	inputs string // the digest of Inputs, once computed
+}
+
+// Hooks are scripts that run before and after the start of a unit.
+type Hooks struct {
+	// Prepare is a script that prepares the host for a start with new inputs. It may stop the unit.
+	// It must do nothing when nothing needs to be prepared.
+	Prepare string
+	// SmokeTest is a script that runs once after each start. It fails with a message if the unit runs
+	// but does not work.
+	SmokeTest string
 }
 
 // WithDigest returns the unit with the digest of its inputs computed, so that it is computed only once.
@@ -178,7 +183,7 @@ func (u Unit) Apply(ctx context.Context, w Env, c plan.Change) error {
 	if err == nil || !u.mayGoBack(c.Action) || errors.As(err, new(*DisruptionError)) {
 		return err
 	}
-	return u.switchBack(ctx, w, c, err)
+	return rollback{u}.switchBack(ctx, w, c, err)
 }
 
 func (u Unit) limit() time.Duration { return cmp.Or(u.Deadline, time.Minute) }
@@ -226,7 +231,7 @@ func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 		}
 	}
 	if u.mayGoBack(c.Action) { // before the record: a run that is killed in between would leave the way back open
-		if err := u.keep(ctx, w); err != nil {
+		if err := (rollback{u}).keep(ctx, w); err != nil {
 			return err
 		}
 	}
@@ -301,14 +306,15 @@ func (u Unit) waitUntilUp(ctx context.Context, w Env, h host.Reader, a plan.Acti
 	if ready == nil {
 		looked = time.Time{}
 	}
+	svc := service{u.Name}
 	steady := u.minUptime(a) == 0
 	return wait.For(ctx, wait.Condition{
 		What: u.Name + " on " + u.Host, Limit: limit, Every: 200 * time.Millisecond,
 		Check: func(ctx context.Context) error {
 			if ready == nil || time.Since(looked) >= queryInterval {
-				if err := u.active(ctx, h); err != nil {
+				if err := svc.active(ctx, h); err != nil {
 					if !steady { // a unit that keeps crashing may never be active when it is queried
-						if _, why := u.uptime(ctx, h); why != nil {
+						if _, why := svc.uptime(ctx, h); why != nil {
 							return why
 						}
 					}
@@ -322,7 +328,7 @@ func (u Unit) waitUntilUp(ctx context.Context, w Env, h host.Reader, a plan.Acti
 				}
 			}
 			if !steady {
-				if err := u.checkUptime(ctx, h, u.minUptime(a)); err != nil {
+				if err := svc.checkUptime(ctx, h, u.minUptime(a)); err != nil {
 					return err
 				}
 				steady = true
@@ -332,9 +338,12 @@ func (u Unit) waitUntilUp(ctx context.Context, w Env, h host.Reader, a plan.Acti
 	}, w.Waiting)
 }
 
+// service queries systemd for the state of a unit.
+type service struct{ name string }
+
 // active returns nil if systemd reports the unit as active.
-func (u Unit) active(ctx context.Context, h host.Reader) error {
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"systemctl", "is-active", u.Name}})
+func (s service) active(ctx context.Context, h host.Reader) error {
+	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"systemctl", "is-active", s.name}})
 	if err != nil {
 		return err
 	}
@@ -342,9 +351,9 @@ func (u Unit) active(ctx context.Context, h host.Reader) error {
 	case "active":
 		return nil
 	case "failed":
-		return wait.Permanent(fmt.Errorf("%s failed", u.Name))
+		return wait.Permanent(fmt.Errorf("%s failed", s.name))
 	default:
-		return fmt.Errorf("%s is %s", u.Name, state)
+		return fmt.Errorf("%s is %s", s.name, state)
 	}
 }
 
@@ -352,29 +361,29 @@ func (u Unit) active(ctx context.Context, h host.Reader) error {
 const maxRestarts = 3
 
 // checkUptime returns nil if the unit has run long enough without a restart.
-func (u Unit) checkUptime(ctx context.Context, h host.Reader, least time.Duration) error {
-	age, err := u.uptime(ctx, h)
+func (s service) checkUptime(ctx context.Context, h host.Reader, least time.Duration) error {
+	age, err := s.uptime(ctx, h)
 	if err == nil && age < least {
-		err = fmt.Errorf("%s has been running for only %s", u.Name, age.Round(100*time.Millisecond))
+		err = fmt.Errorf("%s has been running for only %s", s.name, age.Round(100*time.Millisecond))
 	}
 	return err
 }
 
 // uptime returns how long the unit's main process has been running. Too many restarts are a permanent
 // error.
-func (u Unit) uptime(ctx context.Context, h host.Reader) (time.Duration, error) {
+func (s service) uptime(ctx context.Context, h host.Reader) (time.Duration, error) {
 	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-c", `: drover-lasts
-systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; cat /proc/uptime`, "drover-lasts", u.Name}})
+systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; cat /proc/uptime`, "drover-lasts", s.name}})
 	if err != nil {
 		return 0, err
 	}
 	var restarts, started int64
 	var uptime float64
 	if _, err := fmt.Sscanf(strings.Join(strings.Fields(string(res.Stdout)), " "), "NRestarts=%d ExecMainStartTimestampMonotonic=%d %g", &restarts, &started, &uptime); err != nil {
-		return 0, fmt.Errorf("cannot determine since when %s has been running: %w: %s", u.Name, err, res.Stdout)
+		return 0, fmt.Errorf("cannot determine since when %s has been running: %w: %s", s.name, err, res.Stdout)
 	}
 	if restarts >= maxRestarts {
-		return 0, wait.Permanent(fmt.Errorf("%s keeps crashing: it was started %d times", u.Name, restarts+1))
+		return 0, wait.Permanent(fmt.Errorf("%s keeps crashing: it was started %d times", s.name, restarts+1))
 	}
 	return time.Duration(uptime*float64(time.Second)) - time.Duration(started)*time.Microsecond, nil
 }

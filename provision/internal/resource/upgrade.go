@@ -110,14 +110,17 @@ func (u Unit) mayGoBack(a plan.Action) bool {
 	return u.Upgraded && a != plan.Create && len(u.programs()) > 0
 }
 
+// rollback manages the previous versions of the programs of an upgraded unit.
+type rollback struct{ Unit }
+
 // keep deletes the links to the previous versions after the unit has run with the new ones.
-func (u Unit) keep(ctx context.Context, w Env) error {
-	h, err := w.Host(u.Host)
+func (r rollback) keep(ctx context.Context, w Env) error {
+	h, err := w.Host(r.Host)
 	if err != nil {
 		return err
 	}
 	argv := []string{"rm", "-f"}
-	for _, name := range u.programs() {
+	for _, name := range r.programs() {
 		argv = append(argv, under(OptDir, name, "previous"))
 	}
 	_, err = h.Run(ctx, host.Cmd{Argv: argv})
@@ -126,13 +129,13 @@ func (u Unit) keep(ctx context.Context, w Env) error {
 
 // switchBack switches the unit's programs back to their previous versions and starts it with them. It returns
 // why the new version does not run, and what runs now.
-func (u Unit) switchBack(ctx context.Context, w Env, c plan.Change, failed error) error {
-	h, err := w.Host(u.Host)
+func (r rollback) switchBack(ctx context.Context, w Env, c plan.Change, failed error) error {
+	h, err := w.Host(r.Host)
 	if err != nil || ctx.Err() != nil || host.Lost(failed) {
 		return failed
 	}
-	logged := u.Evidence(ctx, w) // by the new version
-	back, err := u.runPrevious(ctx, w, h, c)
+	logged := r.Evidence(ctx, w) // by the new version
+	back, err := r.runPrevious(ctx, w, h, c)
 	switch {
 	case back == "" && err == nil:
 		return failed
@@ -148,28 +151,28 @@ func (u Unit) switchBack(ctx context.Context, w Env, c plan.Change, failed error
 
 // runPrevious switches to the previous versions and waits until the unit runs with them. It returns them, or ""
 // if there are none.
-func (u Unit) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.Change) (versions string, err error) {
+func (r rollback) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.Change) (versions string, err error) {
 	var ready func(context.Context) error
-	if u.Ready != nil {
-		ready = u.Ready(ctx, w, c.Action)
+	if r.Ready != nil {
+		ready = r.Ready(ctx, w, c.Action)
 	}
-	res, err := h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(wrapScript(u.switchBackScript())), Limit: time.Minute})
+	res, err := h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(wrapScript(r.switchBackScript())), Limit: time.Minute})
 	versions = strings.Join(strings.Fields(string(res.Stdout)), " ")
 	if err != nil || versions == "" {
 		return versions, err
 	}
-	if err := u.waitUntilUp(ctx, w, h, c.Action, ready, u.limit()); err != nil {
+	if err := r.waitUntilUp(ctx, w, h, c.Action, ready, r.limit()); err != nil {
 		return versions, err
 	}
 	if before := c.Before["inputs"]; strings.HasPrefix(before, "sha256:") {
-		err = h.WriteFiles(ctx, []host.File{{Path: u.startedFile(), Content: []byte(before + "\n"), FileMeta: host.FileMeta{Mode: 0o644}}})
+		err = h.WriteFiles(ctx, []host.File{{Path: r.startedFile(), Content: []byte(before + "\n"), FileMeta: host.FileMeta{Mode: 0o644}}})
 	}
 	return versions, err
 }
 
 // switchBackScript returns the script that switches to the previous versions and restarts the unit. It prints
 // them. Without a previous version it changes nothing.
-func (u Unit) switchBackScript() string {
+func (r rollback) switchBackScript() string {
 	return fmt.Sprintf(`# drover switch back
 set -eu
 back=
@@ -185,5 +188,5 @@ if [ -n "$back" ]; then
   echo $back
   systemctl restart %[3]s
 fi
-`, strings.Join(u.programs(), " "), OptDir, host.Quote(u.Name))
+`, strings.Join(r.programs(), " "), OptDir, host.Quote(r.Name))
 }
