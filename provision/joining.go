@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -96,8 +95,8 @@ func (s *Session) unproven() []string {
 }
 
 // joiner is how a master joins, unless the machine before is needed, or runs.
-func (s *Session) joiner(j identity.Joiner) (desired.Joiner, error) {
-	one, status := desired.Joiner{Name: j.Name, Former: j.Former}, s.state.Etcd.Status
+func (s *Session) joiner(j identity.Joiner) (identity.Joiner, error) {
+	one, status := j, s.state.Etcd.Status
 	if j.Former != nil {
 		if err := status.Removing(j.Former.ID); err != nil {
 			return one, refusal("replaced", j.Name, status, err)

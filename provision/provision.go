@@ -78,8 +78,8 @@ type Session struct {
 	state     *observed.State
 	proposal  *operation.Proposal
 	kept      desired.Kept
-	joining   []desired.Joiner // masters that are to become members of etcd
-	strays    []etcd.Member    // that go before
+	joining   []identity.Joiner // masters that are to become members of etcd
+	strays    []etcd.Member     // that go before
 	wanted    resource.Set
 	rendered  desired.Renderings
 	unplanned error    // why it cannot be told what differs from the inventory; only of a session that inspects

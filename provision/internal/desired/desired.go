@@ -13,9 +13,11 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/ospackage"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/puppet"
+	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/internal/versions"
@@ -36,7 +38,7 @@ type Inputs struct {
 	NewCluster func() bool
 	Kept       Kept
 	// Joining are the masters that join an existing etcd cluster, in order.
-	Joining []Joiner
+	Joining []identity.Joiner
 	// StaleLearners are learners that never started and never will. They are removed before a master
 	// joins.
 	StaleLearners []etcd.Member
@@ -53,7 +55,7 @@ type Inputs struct {
 	Leaving []string
 	Emptied []plan.ID
 	// Former are the Nodes of previous machines, by the name that a new machine takes over.
-	Former map[string]Former
+	Former map[string]removal.Former
 	// Verify means that the digests of all installed files are checked.
 	Verify bool
 	// Machine returns a host's CPU cores and memory in bytes, or 0 if they are unknown. It is nil

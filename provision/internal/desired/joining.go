@@ -10,27 +10,17 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/voting"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Joiner is a master that joins an existing etcd cluster.
-type Joiner struct {
-	Name string
-	// Former is the etcd member of the previous machine with this name, and FormerNode the UID of
-	// its Node. Both are removed first. They are nil and empty if there is none.
-	Former     *etcd.Member
-	FormerNode string
-	// Elsewhere means that the previous machine had another address, so that it could still be
-	// running.
-	Elsewhere bool
-}
-
 // joiner returns how a master joins, or nil if it is a member already or part of a new cluster.
-func (b *builder) joiner(name string) *Joiner {
-	if i := slices.IndexFunc(b.Joining, func(j Joiner) bool { return j.Name == name }); i >= 0 {
+func (b *builder) joiner(name string) *identity.Joiner {
+	if i := slices.IndexFunc(b.Joining, func(j identity.Joiner) bool { return j.Name == name }); i >= 0 {
 		return &b.Joining[i]
 	}
 	return nil
@@ -41,9 +31,8 @@ func (b *builder) members(all []inventory.Host) []inventory.Host {
 	return slices.DeleteFunc(slices.Clone(all), func(h inventory.Host) bool { return b.joiner(h.Name) != nil })
 }
 
-func learnerID(name string) plan.ID    { return plan.NewID(plan.ClusterHost, "etcd-learner", name) }
-func voteID(name string) plan.ID       { return plan.NewID(plan.ClusterHost, "etcd-vote", name) }
-func formerNodeID(name string) plan.ID { return plan.NewID(plan.ClusterHost, "former-node", name) }
+func learnerID(name string) plan.ID { return plan.NewID(plan.ClusterHost, "etcd-learner", name) }
+func voteID(name string) plan.ID    { return plan.NewID(plan.ClusterHost, "etcd-vote", name) }
 
 // quorumOfEtcd returns what a master's API server waits for.
 func (b *builder) quorumOfEtcd(h inventory.Host) plan.ID {
@@ -57,21 +46,14 @@ func (b *builder) quorumOfEtcd(h inventory.Host) plan.ID {
 // as a voting member. ready are the dependencies of the unit. They come before the removal of the
 // previous member, so that no member is missing while the new one cannot start. Masters join one
 // after the other.
-func (b *builder) joinEtcd(h inventory.Host, j *Joiner, ready []plan.ID) {
-	if i := slices.IndexFunc(b.Joining, func(o Joiner) bool { return o.Name == h.Name }); i > 0 {
+func (b *builder) joinEtcd(h inventory.Host, j *identity.Joiner, ready []plan.ID) {
+	if i := slices.IndexFunc(b.Joining, func(o identity.Joiner) bool { return o.Name == h.Name }); i > 0 {
 		ready = append(ready, voteID(b.Joining[i-1].Name))
 	}
 	former := func(m etcd.Member) bool { return j.Former != nil && m.ID == j.Former.ID }
 	first := b.add(voting.Snapshot(j.Name, b.Now, former, ready...)).ID
-	if j.Elsewhere {
-		first = b.add(b.requirePreviousDown(h, j, first)).ID
-	}
-	if j.FormerNode != "" {
-		first = b.add(b.removeFormerNode(j, first)).ID
-	}
-	if j.Former != nil {
-		former := voting.Removal{ID: voting.RemovalID(j.Name, j.Former.ID), Member: *j.Former, What: "of the previous machine"}
-		first = b.add(former.Gone(first)).ID
+	for _, step := range removal.PreviousMaster(*j, h.Address, first) {
+		first = b.add(step).ID
 	}
 	if j.Name == b.Joining[0].Name {
 		for _, m := range b.StaleLearners {
@@ -83,11 +65,11 @@ func (b *builder) joinEtcd(h inventory.Host, j *Joiner, ready []plan.ID) {
 }
 
 // addLearner adds a master to etcd without a vote.
-func (b *builder) addLearner(h inventory.Host, j *Joiner, needs ...plan.ID) resource.Step {
+func (b *builder) addLearner(h inventory.Host, j *identity.Joiner, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: learnerID(h.Name), Needs: needs, Want: plan.State{"member": "known"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			m, err := voting.Member(ctx, seen, j.at(h))
+			m, err := voting.Member(ctx, seen, isNewMember(j, h))
 			if m == nil || err != nil {
 				return nil, err
 			}
@@ -103,11 +85,11 @@ func (b *builder) addLearner(h inventory.Host, j *Joiner, needs ...plan.ID) reso
 }
 
 // promote makes a learner a voting member after it has caught up.
-func (b *builder) promote(h inventory.Host, j *Joiner) resource.Step {
+func (b *builder) promote(h inventory.Host, j *identity.Joiner) resource.Step {
 	return resource.Step{
 		ID: voteID(h.Name), Needs: []plan.ID{resource.UnitID(h.Name, manifests.EtcdUnit)}, Want: plan.State{"vote": "has one"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			m, err := voting.Member(ctx, seen, j.at(h))
+			m, err := voting.Member(ctx, seen, isNewMember(j, h))
 			if m == nil || err != nil {
 				return nil, err
 			}
@@ -122,7 +104,7 @@ func (b *builder) promote(h inventory.Host, j *Joiner) resource.Step {
 				if err != nil {
 					return err
 				}
-				i := slices.IndexFunc(members, j.at(h))
+				i := slices.IndexFunc(members, isNewMember(j, h))
 				if i < 0 {
 					return wait.Permanent(fmt.Errorf("etcd no longer has a member at %s", manifests.EtcdPeerURL(h.Address)))
 				}
@@ -139,9 +121,9 @@ func (b *builder) promote(h inventory.Host, j *Joiner) resource.Step {
 // catchUpLimit is how long a learner may take to receive the data, which can be gigabytes.
 const catchUpLimit = 10 * time.Minute
 
-// at returns a function that matches the new member at a host's address. The previous member may
+// isNewMember returns a function that matches the new member at a host's address. The previous member may
 // have the same address. A member that has not started has no name.
-func (j *Joiner) at(h inventory.Host) func(etcd.Member) bool {
+func isNewMember(j *identity.Joiner, h inventory.Host) func(etcd.Member) bool {
 	return func(m etcd.Member) bool {
 		return m.At(h.Address) && (j.Former == nil || m.ID != j.Former.ID)
 	}
@@ -149,7 +131,7 @@ func (j *Joiner) at(h inventory.Host) func(etcd.Member) bool {
 
 // joinOf returns the initial cluster settings of a joining member. They must list exactly the
 // current members, or etcd refuses to start.
-func (b *builder) joinOf(ctx context.Context, w resource.Env, h inventory.Host, j *Joiner) (manifests.EtcdJoin, error) {
+func (b *builder) joinOf(ctx context.Context, w resource.Env, h inventory.Host, j *identity.Joiner) (manifests.EtcdJoin, error) {
 	join := manifests.EtcdJoin{Token: b.etcdToken(), Members: map[string]netip.Addr{}}
 	members, err := w.Cluster.EtcdQuorumMembers(ctx)
 	if err != nil {
@@ -158,7 +140,7 @@ func (b *builder) joinOf(ctx context.Context, w resource.Env, h inventory.Host, 
 	for _, m := range members {
 		name := m.Name
 		switch {
-		case j.at(h)(m):
+		case isNewMember(j, h)(m):
 			name = h.Name
 		case name == "":
 			return join, fmt.Errorf("etcd has a member %s that never started and is not in this inventory. Remove it first: etcdctl member remove %016x", m, m.ID)

@@ -10,6 +10,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/plan"
@@ -31,7 +33,7 @@ func (n needsOf) has(t *testing.T, id, need plan.ID, want bool) {
 	}
 }
 
-func planJoining(t *testing.T, joining ...Joiner) needsOf {
+func planJoining(t *testing.T, joining ...identity.Joiner) needsOf {
 	t.Helper()
 	return planNeeds(t, Inputs{Joining: joining})
 }
@@ -75,7 +77,7 @@ func planNeeds(t *testing.T, in Inputs) needsOf {
 // Masters join one after the other, each after a snapshot and only when its etcd can start. The
 // existing hosts do not wait for them.
 func TestMastersJoinOneAfterTheOther(t *testing.T) {
-	n := planJoining(t, Joiner{Name: "kube-master-2"}, Joiner{Name: "kube-master-3"})
+	n := planJoining(t, identity.Joiner{Name: "kube-master-2"}, identity.Joiner{Name: "kube-master-3"})
 	for _, m := range []string{"kube-master-2", "kube-master-3"} {
 		learner, vote := plan.ID("cluster/etcd-learner:"+m), plan.ID("cluster/etcd-vote:"+m)
 		unit, api := plan.ID(m+"/unit:etcd.service"), plan.ID(m+"/unit:kube-apiserver.service")
@@ -107,7 +109,7 @@ func TestMastersJoinOneAfterTheOther(t *testing.T) {
 // The previous machine is removed after a snapshot, and before another master joins.
 func TestTheFormerMachineGoesFirst(t *testing.T) {
 	const former, node = "cluster/etcd-member:kube-master-1 00000000000000ab", "cluster/former-node:kube-master-1"
-	n := planJoining(t, Joiner{Name: "kube-master-1", Former: &etcd.Member{ID: 0xab, Name: "kube-master-1"}, FormerNode: "uid"})
+	n := planJoining(t, identity.Joiner{Name: "kube-master-1", Former: &etcd.Member{ID: 0xab, Name: "kube-master-1"}, FormerNode: "uid"})
 	n.has(t, node, "cluster/etcd-snapshot:before kube-master-1", true)
 	n.has(t, former, node, true)
 	n.has(t, former, "kube-master-1/artifact:etcd", true) // not before the new one can start
@@ -119,7 +121,7 @@ func TestTheFormerMachineGoesFirst(t *testing.T) {
 
 // Learners that never started are removed once, before the first master joins.
 func TestStraysGoFirst(t *testing.T) {
-	n := planNeeds(t, Inputs{Joining: []Joiner{{Name: "kube-master-2"}, {Name: "kube-master-3"}},
+	n := planNeeds(t, Inputs{Joining: []identity.Joiner{{Name: "kube-master-2"}, {Name: "kube-master-3"}},
 		StaleLearners: []etcd.Member{{ID: 0xab, Learner: true, PeerURLs: []string{"https://10.90.0.99:2380"}}}})
 	const stray = "cluster/etcd-member:10.90.0.99 00000000000000ab"
 	n.has(t, stray, "cluster/etcd-snapshot:before kube-master-2", true)
@@ -131,7 +133,7 @@ func TestStraysGoFirst(t *testing.T) {
 // the previous machine is gone. An existing address block does not verify it.
 func TestNodeAfterTheFormer(t *testing.T) {
 	const gone = plan.ID("kube-node-2/unit:kubelet.service") // only the previous machine makes them wait for that
-	in := Inputs{Former: map[string]Former{"kube-node-1": {UID: "u", Gone: []plan.ID{gone}}}}
+	in := Inputs{Former: map[string]removal.Former{"kube-node-1": {UID: "u", Gone: []plan.ID{gone}}}}
 	n := planNeeds(t, in)
 	n.has(t, "cluster/node:kube-node-1", gone, true)
 	n.has(t, "kube-node-1/kubelet:join", gone, true)

@@ -17,6 +17,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/voting"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -224,7 +225,7 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 		},
 	}
 	if j := b.joiner(h.Name); j != nil && j.FormerNode != "" {
-		return ignoreFormerNode(step, h.Name, Former{j.FormerNode, []plan.ID{formerNodeID(h.Name)}})
+		return ignoreFormerNode(step, h.Name, removal.Former{UID: j.FormerNode, Gone: []plan.ID{removal.FormerNodeID(h.Name)}})
 	}
 	if f, replaced := b.Former[h.Name]; replaced {
 		return ignoreFormerNode(step, h.Name, f)

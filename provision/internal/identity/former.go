@@ -3,32 +3,25 @@ package identity
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
-	"github.com/droverctl/drover/provision/internal/membership"
+	"github.com/droverctl/drover/provision/internal/kube"
 )
-
-// PreviousMachine is what the cluster has under a kube-node's name.
-type PreviousMachine struct {
-	Node    bool       // there is a Node
-	Address netip.Addr // that its kubelet has told; invalid before it has
-	// Left says that the Node is gone, and things of it are not.
-	Left bool
-}
 
 // Former reports whether what the cluster has under a kube-node's name is of another
 // machine than the one that the inventory has there, which is to take its place. Nothing
 // of what a machine was before is used again, so that one has to be empty.
-func Former(h inventory.Host, snap facts.Snapshot, have PreviousMachine) (bool, *diag.Problem) {
-	_, noted := snap.Texts[membership.Path]
-	_, joined := snap.Files[KubeletCert]
-	spoken := have.Node && have.Address.IsValid()
+func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains bool) (bool, *diag.Problem) {
+	noted := HasNote(snap)
+	joined := hasKubeletCert(snap)
 	switch {
 	case noted: // it is the member
 		return false, nil
-	case joined && (have.Left || spoken && have.Address != h.Address):
+	case joined && (remains || NodeElsewhere(node, h.Address)):
 		return false, &diag.Problem{
 			Code: "machine-not-empty", Host: h.Name, At: h.Where.At("address").Ptr(),
 			Summary: fmt.Sprintf("the machine at %s is to take %s's place, and holds the credentials of a kubelet", h.Address, h.Name),
@@ -38,5 +31,58 @@ func Former(h inventory.Host, snap facts.Snapshot, have PreviousMachine) (bool, 
 	case joined: // a run that was cut off has let it in, and it has yet to be noted there
 		return false, nil
 	}
-	return spoken || have.Left, nil
+	return PreviousNode(snap, node).UID != "" || remains, nil
+}
+
+// PreviousNode returns node if it belongs to a previous machine: a kubelet has reported its address, and the
+// probed machine has no credentials to have done so. Otherwise it returns the zero NodeState.
+func PreviousNode(snap facts.Snapshot, node kube.NodeState) kube.NodeState {
+	if hasKubeletCert(snap) || !node.Address.IsValid() {
+		return kube.NodeState{}
+	}
+	return node
+}
+
+// NodeElsewhere reports whether a Node exists and its kubelet has reported another address than at.
+func NodeElsewhere(node kube.NodeState, at netip.Addr) bool {
+	return node.UID != "" && node.Address.IsValid() && node.Address != at
+}
+
+// RunsError is returned if a machine that is to be replaced is still running.
+type RunsError struct {
+	Name string
+	At   netip.Addr
+	What string // the evidence: "its etcd answers"
+}
+
+func (e *RunsError) Error() string {
+	return fmt.Sprintf("the previous machine at %s is still running: %s; two machines must not have the name %s", e.At, e.What, e.Name)
+}
+
+// IsElsewhere reports whether the previous machine had another address than at.
+func (j Joiner) IsElsewhere(at netip.Addr, node kube.NodeState) bool {
+	return j.Former != nil && j.formerAddress() != at || NodeElsewhere(node, at)
+}
+
+// formerAddress returns the address of the previous etcd member, or an invalid one.
+func (j Joiner) formerAddress() netip.Addr {
+	if j.Former == nil {
+		return netip.Addr{}
+	}
+	return j.Former.Address()
+}
+
+// Runs returns a *RunsError if the previous machine is still running: its etcd answers, even
+// without a quorum, or its kubelet reports its status. node is the Node of the previous machine, or
+// empty.
+func (j Joiner) Runs(at netip.Addr, s etcd.Status, node kube.NodeState) error {
+	answers := func(m etcd.MemberStatus) bool { return j.Former != nil && m.ID == j.Former.ID && m.Err == nil }
+	if slices.ContainsFunc(s.Members, answers) {
+		return &RunsError{j.Name, j.formerAddress(), "its etcd answers"}
+	}
+	// At its own address, only the new machine can answer.
+	if node.KubeletAlive && NodeElsewhere(node, at) {
+		return &RunsError{j.Name, node.Address, "its kubelet sends heartbeats"}
+	}
+	return nil
 }

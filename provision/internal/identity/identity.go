@@ -34,7 +34,7 @@ type Result struct {
 // Scope is what has to be looked at on every host. Who holds the fleet's lock comes
 // along: it tells whether anybody can have changed something since.
 func Scope() facts.Scope {
-	s := facts.Scope{Trees: []string{lock.Dir}, Paths: []string{membership.Path, trust.Seal().Path, manifests.EtcdJoinPath, manifests.EtcdDataDir + "/member/wal"}}
+	s := facts.Scope{Trees: []string{lock.Dir}, Paths: []string{membership.Path, trust.Seal().Path, manifests.EtcdJoinPath, etcdWAL}}
 	for _, f := range trust.Files() {
 		s.Paths = append(s.Paths, f.Path)
 	}

@@ -9,17 +9,18 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
-	"github.com/droverctl/drover/provision/internal/membership"
 )
 
-// KubeletCert is a kubelet's own certificate and key: who has it has joined.
-const KubeletCert = manifests.KubeletPKIDir + "/kubelet-client-current.pem"
-
-// Joiner is a master whose etcd is to become a member of the one there is.
+// Joiner is a master that joins an existing etcd cluster.
 type Joiner struct {
 	Name string
-	// Former is the member that a machine of this name was before; nil: there is none.
-	Former *etcd.Member
+	// Former is the etcd member of the previous machine with this name, and FormerNode the UID of
+	// its Node. Both are removed first. They are nil and empty if there is none.
+	Former     *etcd.Member
+	FormerNode string
+	// Elsewhere means that the previous machine had another address, so that it could still be
+	// running.
+	Elsewhere bool
 }
 
 // Members reports whether every master that was seen says that it is a member and is
@@ -27,7 +28,7 @@ type Joiner struct {
 func Members(c *inventory.Cluster, seen map[string]facts.Snapshot, known []string) bool {
 	for _, m := range c.KubeMasters {
 		snap, reached := seen[m.Name]
-		if _, noted := snap.Texts[membership.Path]; reached && (!noted || !slices.Contains(known, m.Name)) {
+		if reached && (!HasNote(snap) || !slices.Contains(known, m.Name)) {
 			return false
 		}
 	}
@@ -86,8 +87,8 @@ func StaleLearners(c *inventory.Cluster, members []etcd.Member) []etcd.Member {
 func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, replaced bool) (*Joiner, *diag.Problem) {
 	at := slices.IndexFunc(members, func(m etcd.Member) bool { return m.At(h.Address) })
 	named := slices.IndexFunc(members, func(m etcd.Member) bool { return m.Name == h.Name })
-	_, data := snap.Dirs[manifests.EtcdDataDir+"/member/wal"]
-	_, noted := snap.Texts[membership.Path]
+	data := hasEtcdData(snap)
+	noted := HasNote(snap)
 	switch {
 	case data && at < 0 && named < 0:
 		return nil, &diag.Problem{
@@ -114,7 +115,7 @@ func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, repla
 // former is a machine in the place of a member that it is not. Nothing of one that
 // there was before is to be used again, so it has to be empty.
 func former(h inventory.Host, snap facts.Snapshot, m etcd.Member, noted bool) (*Joiner, *diag.Problem) {
-	_, joined := snap.Files[KubeletCert]
+	joined := hasKubeletCert(snap)
 	if !noted && !joined {
 		return &Joiner{Name: h.Name, Former: &m}, nil
 	}

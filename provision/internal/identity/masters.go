@@ -47,7 +47,7 @@ func look(c *inventory.Cluster, seen map[string]facts.Snapshot, notes map[string
 		case noted:
 			s.broken = append(s.broken, m.Name+": "+err.Error())
 		}
-		_, data := snap.Dirs[manifests.EtcdDataDir+"/member/wal"]
+		data := hasEtcdData(snap)
 		_, joining := snap.Files[manifests.EtcdJoinPath]
 		switch {
 		case joining:

@@ -6,10 +6,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/facts"
-	"github.com/droverctl/drover/provision/internal/membership"
 )
 
 // Unlisted are the members that the inventory does not name. A missing fragment is
@@ -50,14 +48,14 @@ func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cl
 
 // empty is a machine on which no cluster of drover's has begun.
 func empty(snap facts.Snapshot) bool {
-	_, noted := snap.Texts[membership.Path]
-	_, data := snap.Dirs[manifests.EtcdDataDir+"/member/wal"]
+	noted := HasNote(snap)
+	data := hasEtcdData(snap)
 	return !noted && !data
 }
 
 func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Member) *diag.Problem {
-	_, noted := snap.Texts[membership.Path]
-	_, data := snap.Dirs[manifests.EtcdDataDir+"/member/wal"]
+	noted := HasNote(snap)
+	data := hasEtcdData(snap)
 	moved := m.Address.IsValid() && m.Address != h.Address
 	back := fmt.Sprintf("set its address back to %s; to put another machine in its place, use `drover node replace %s`", m.Address, h.Name)
 	switch {

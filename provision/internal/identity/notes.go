@@ -19,21 +19,20 @@ func readNotes(c *inventory.Cluster, seen map[string]facts.Snapshot) (map[string
 	var problems diag.Problems
 	uids := map[string]string{} // UID to the first host with it
 	for _, h := range c.Hosts() {
-		text, ok := seen[h.Name].Texts[membership.Path]
-		if !ok {
+		if !HasNote(seen[h.Name]) {
 			continue
 		}
-		n := membership.Parse(text)
+		match, n := Expected{Cluster: c.Name, Name: h.Name}.Compare(seen[h.Name])
 		notes[h.Name] = n
-		switch {
-		case n.Cluster != c.Name:
+		switch match {
+		case OtherCluster:
 			problems = append(problems, diag.Problem{
 				Code: "host-of-another-cluster", Host: h.Name, At: h.Where.Block.Ptr(),
 				Summary: fmt.Sprintf("%s belongs to the cluster %q, not to %q", h.Name, n.Cluster, c.Name),
 				Fix:     "check the host's address; to take it over, run `drover reset` there with the inventory of its cluster first",
 			})
 			continue
-		case n.Host != "" && n.Host != h.Name:
+		case OtherHost:
 			problems = append(problems, diag.Problem{
 				Code: "another-host", Host: h.Name, At: h.Where.At("address").Ptr(),
 				Summary: fmt.Sprintf("the machine at %s is %s of this cluster, and the inventory calls it %s", h.Address, n.Host, h.Name),

@@ -4,24 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
-
-// NodeUse says whether a node is in service.
-type NodeUse struct {
-	Exists       bool
-	UID          string
-	Cordoned     bool // spec.unschedulable is set
-	Excluded     bool // the label that excludes it from external load balancers is set
-	KubeletAlive bool // its Ready condition is True or False, not Unknown
-	// Finalizers block its deletion; separated by commas.
-	Finalizers string
-}
 
 // excludedAnnotation marks nodes that drover excluded from service addresses. drover does not revert an
 // exclusion that was made by others.
@@ -30,22 +18,6 @@ const excludedAnnotation = "drover.io/excluded"
 // removingAnnotation marks nodes that were cordoned in order to remove them. A resumed removal needs it when
 // the node already had no service address.
 const removingAnnotation = "drover.io/leaving"
-
-// NodeUse returns whether a node is in service. A node that does not exist is reported as out of
-// service.
-func (c *Client) NodeUse(ctx context.Context, name string) (NodeUse, error) {
-	n, err := c.typed.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
-	switch {
-	case apierrors.IsNotFound(err):
-		return NodeUse{Cordoned: true, Excluded: true}, nil
-	case err != nil:
-		return NodeUse{}, fmt.Errorf("get Node %s: %w", name, err)
-	}
-	return NodeUse{
-		Exists: true, UID: string(n.UID), Cordoned: n.Spec.Unschedulable, KubeletAlive: kubeletAlive(n), Finalizers: strings.Join(n.Finalizers, ", "),
-		Excluded: n.Labels[corev1.LabelNodeExcludeBalancers] != "", // any value counts, as in Kubernetes
-	}, nil
-}
 
 // Cordon cordons a node, or uncordons it.
 func (c *Client) Cordon(ctx context.Context, name string, yes bool) error {

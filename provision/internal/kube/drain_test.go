@@ -250,12 +250,12 @@ func TestHeard(t *testing.T) {
 		if says(status, at).Silent {
 			t.Errorf("a kubelet that says %s is silent", status)
 		}
-		if use, err := c.NodeUse(t.Context(), "heard"); err != nil || !use.KubeletAlive {
+		if use, err := c.NodeState(t.Context(), "heard"); err != nil || !use.KubeletAlive {
 			t.Errorf("%s: %+v, %v", status, use, err)
 		}
 	}
 	first := says(corev1.ConditionUnknown, at)
-	if use, err := c.NodeUse(t.Context(), "heard"); err != nil || use.KubeletAlive || !first.Silent {
+	if use, err := c.NodeState(t.Context(), "heard"); err != nil || use.KubeletAlive || !first.Silent {
 		t.Errorf("%+v, %+v, %v", first, use, err)
 	}
 	if says(corev1.ConditionUnknown, at) != first || says(corev1.ConditionUnknown, at.Add(time.Minute)) == first {
@@ -292,14 +292,14 @@ func TestCordonAndExclude(t *testing.T) {
 	if err := c.ApplyNode(t.Context(), Node{Name: "use", Arch: "amd64"}); err != nil {
 		t.Fatal(err)
 	}
-	see := func(want NodeUse) {
+	see := func(want NodeState) {
 		t.Helper()
-		got, err := c.NodeUse(t.Context(), "use")
+		got, err := c.NodeState(t.Context(), "use")
 		if got.UID == "" {
 			t.Error("it has no UID")
 		}
-		want.UID = got.UID // set by the API
-		if want.Exists = true; err != nil || got != want {
+		want.UID, want.Trouble, want.Kubelet = got.UID, got.Trouble, got.Kubelet // not under test
+		if want.Name = "use"; err != nil || got != want {
 			t.Errorf("%+v, %v, want %+v", got, err, want)
 		}
 	}
@@ -309,24 +309,24 @@ func TestCordonAndExclude(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	see(NodeUse{})
+	see(NodeState{})
 	must(c.Cordon(t.Context(), "use", true))
 	must(c.Exclude(t.Context(), "use"))
-	see(NodeUse{Cordoned: true, Excluded: true})
+	see(NodeState{Cordoned: true, Excluded: true, ExcludedToRemove: true})
 	if o := c.ObserveNodes(t.Context(), []Node{{Name: "use", Arch: "amd64"}})["use"]; o.State != AsWanted {
 		t.Errorf("an apply would undo it: %v", o)
 	}
 	must(c.Cordon(t.Context(), "use", false))
 	must(c.Include(t.Context(), "use"))
-	see(NodeUse{})
+	see(NodeState{})
 	// An exclusion made by others stays.
 	must(c.patchUse(t.Context(), "use", map[string]any{"metadata": map[string]any{"labels": map[string]any{corev1.LabelNodeExcludeBalancers: "true"}}}))
 	must(c.Include(t.Context(), "use"))
-	see(NodeUse{Excluded: true})
+	see(NodeState{Excluded: true})
 	// Finalizers that block the deletion are returned.
 	must(c.patchUse(t.Context(), "use", map[string]any{"metadata": map[string]any{"finalizers": []string{"example.com/a", "example.com/b"}}}))
-	see(NodeUse{Excluded: true, Finalizers: "example.com/a, example.com/b"})
-	if gone, err := c.NodeUse(t.Context(), "no-such"); err != nil || gone.Exists || !gone.Cordoned || !gone.Excluded {
+	see(NodeState{Excluded: true, Finalizers: "example.com/a, example.com/b"})
+	if gone, err := c.NodeState(t.Context(), "no-such"); err != nil || gone.Exists() || !gone.Cordoned || !gone.Excluded {
 		t.Errorf("%+v, %v", gone, err)
 	}
 }

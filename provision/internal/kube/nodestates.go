@@ -2,11 +2,15 @@ package kube
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // NodeState is the state of a node in the API.
@@ -23,6 +27,23 @@ type NodeState struct {
 	Kubelet          string     // version of its kubelet
 	Address          netip.Addr // its InternalIP; invalid until its kubelet has reported
 	Master           bool       // it has the control-plane label
+	Finalizers       string     // they block its deletion; separated by commas
+}
+
+// Exists reports whether there is such a Node.
+func (n NodeState) Exists() bool { return n.Name != "" }
+
+// NodeState returns the state of one node. A node that does not exist is reported as out of service:
+// cordoned and excluded.
+func (c *Client) NodeState(ctx context.Context, name string) (NodeState, error) {
+	n, err := c.typed.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
+	switch {
+	case apierrors.IsNotFound(err):
+		return NodeState{Cordoned: true, Excluded: true}, nil
+	case err != nil:
+		return NodeState{}, fmt.Errorf("get Node %s: %w", name, err)
+	}
+	return nodeStateOf(n), nil
 }
 
 // NodeStates returns the states of all nodes, sorted by name.
@@ -35,16 +56,28 @@ func (c *Client) NodeStates(ctx context.Context) ([]NodeState, error) {
 func (n Nodes) States() []NodeState {
 	var out []NodeState
 	for _, name := range slices.Sorted(maps.Keys(n)) {
-		n := n[name]
-		one := NodeState{
-			Name: n.Name, UID: string(n.UID), Machine: n.Status.NodeInfo.MachineID, Trouble: nodeTrouble(n), Cordoned: n.Spec.Unschedulable, Kubelet: n.Status.NodeInfo.KubeletVersion,
-			Address: internalIP(n), KubeletAlive: kubeletAlive(n), CordonedToRemove: n.Spec.Unschedulable && n.Annotations[removingAnnotation] != "", ExcludedToRemove: n.Annotations[excludedAnnotation] != "" && (n.Annotations[unverifiedAnnotation] == "" || n.Spec.Unschedulable),
-			Excluded: n.Labels[corev1.LabelNodeExcludeBalancers] != "", // any value counts, as in Kubernetes
-		}
-		_, one.Master = n.Labels["node-role.kubernetes.io/control-plane"]
-		out = append(out, one)
+		out = append(out, nodeStateOf(n[name]))
 	}
 	return out
+}
+
+func nodeStateOf(n *corev1.Node) NodeState {
+	_, master := n.Labels["node-role.kubernetes.io/control-plane"]
+	return NodeState{
+		Name:             n.Name,
+		UID:              string(n.UID),
+		Machine:          n.Status.NodeInfo.MachineID,
+		Trouble:          nodeTrouble(n),
+		KubeletAlive:     kubeletAlive(n),
+		Cordoned:         n.Spec.Unschedulable,
+		CordonedToRemove: n.Spec.Unschedulable && n.Annotations[removingAnnotation] != "",
+		ExcludedToRemove: n.Annotations[excludedAnnotation] != "" && (n.Annotations[unverifiedAnnotation] == "" || n.Spec.Unschedulable),
+		Excluded:         n.Labels[corev1.LabelNodeExcludeBalancers] != "", // any value counts, as in Kubernetes
+		Kubelet:          n.Status.NodeInfo.KubeletVersion,
+		Address:          internalIP(n),
+		Master:           master,
+		Finalizers:       strings.Join(n.Finalizers, ", "),
+	}
 }
 
 func internalIP(n *corev1.Node) netip.Addr {

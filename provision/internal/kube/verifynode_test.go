@@ -56,7 +56,7 @@ func TestNodeThatIsMadeAside(t *testing.T) {
 	const label = "node.kubernetes.io/exclude-from-external-load-balancers"
 	aside := func(name string) string {
 		t.Helper()
-		use, err := c.NodeUse(t.Context(), name)
+		use, err := c.NodeState(t.Context(), name)
 		ours, oerr := c.ExcludedByDrover(t.Context(), name)
 		if err != nil || oerr != nil {
 			t.Error(err, oerr)

@@ -13,7 +13,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/kube"
-	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/puppet"
 )
 
@@ -89,8 +88,8 @@ func (c *collector) replaced(ctx context.Context, h inventory.Host) Machine {
 	if node.UID == "" {
 		m.Remains, m.Err = c.remains(ctx, h.Name)
 	}
-	previous, problem := identity.Former(h, snap, identity.PreviousMachine{Node: node.UID != "", Address: node.Address, Left: m.Remains})
-	if !previous || problem != nil || !node.Address.IsValid() || node.Address == h.Address || node.Master {
+	previous, problem := identity.Former(h, snap, node, m.Remains)
+	if !previous || problem != nil || !identity.NodeElsewhere(node, h.Address) || node.Master {
 		return m
 	}
 	name := PreviousName(h.Name, node.Address)
@@ -162,14 +161,13 @@ func (e *OtherMachineError) Error() string {
 // another is why the machine at a node's address is not the one it was: nothing is taken off
 // that. A reset that was cut off has left no note, but the same machine.
 func (s *State) another(c *inventory.Cluster, h inventory.Host, node kube.NodeState, snap facts.Snapshot) error {
-	text, noted := snap.Texts[membership.Path]
-	note := membership.Parse(text)
+	match, note := identity.Expected{Cluster: c.Name, UID: s.UID, Name: h.Name, MachineID: node.Machine}.Compare(snap)
 	switch {
-	case text != "" && (note.Cluster != c.Name || note.UID != s.UID || note.Host != "" && note.Host != h.Name):
+	case match == identity.OtherCluster || match == identity.OtherHost:
 		return &OtherMachineError{node.Address, fmt.Sprintf("%s of the cluster %q", cmp.Or(note.Host, "a host"), note.Cluster)}
 	case snap.MachineID != "" && snap.MachineID == s.Probes[h.Name].MachineID:
 		return fmt.Errorf("at %s is the machine that is at %s as well", node.Address, h.Address)
-	case !noted && (snap.MachineID == "" || snap.MachineID != node.Machine):
+	case match != identity.Same:
 		return fmt.Errorf("the machine at %s belongs to no cluster, and is another than the cluster knows there", node.Address)
 	}
 	return nil
@@ -179,12 +177,10 @@ func (s *State) another(c *inventory.Cluster, h inventory.Host, node kube.NodeSt
 // cluster knows: it has no note, and another machine-id. It is not reset, and it tells nothing of
 // the member.
 func (s *State) Another(m Machine) error {
-	snap, reached := s.Probes[m.Name]
-	_, noted := snap.Texts[membership.Path]
-	if !m.Listed || m.Member == nil || !reached || noted {
+	if !m.Listed || m.Member == nil {
 		return nil
 	}
-	if known := m.Member.Machine; known == "" || snap.MachineID == "" || snap.MachineID == known {
+	if match, _ := (identity.Expected{MachineID: m.Member.Machine}).Compare(s.Probes[m.Name]); match != identity.OtherMachine {
 		return nil
 	}
 	return fmt.Errorf("the machine at %s belongs to no cluster, and is another than %s, which the cluster knows at %s",

@@ -21,7 +21,7 @@ type Leaving struct {
 	Done  plan.ID
 	Takes []plan.ID
 	// Same reports whether an existing Node is the one that is meant.
-	Same func(kube.NodeUse) bool
+	Same func(kube.NodeState) bool
 	// IfStuck says what happens to the node if the run does not take it out of service, and Goal what
 	// the run was to do: "removed".
 	IfStuck IfStuck
@@ -30,10 +30,7 @@ type Leaving struct {
 
 // Leaving returns the state of the node's removal.
 func (n Node) Leaving(stuck IfStuck) Leaving {
-	l := Leaving{Name: n.Name, Done: id("node", n.Name), Same: n.isNode, IfStuck: stuck, Goal: "removed"}
-	if n.Former != nil {
-		l.Done = id("former-node", n.Name)
-	}
+	l := Leaving{Name: n.Name, Done: n.deletionID(), Same: n.isNode, IfStuck: stuck, Goal: "removed"}
 	l.Takes = []plan.ID{l.Done, ResetID(n.On()), plan.NewID(n.Name, "control-plane", "stopped")}
 	if n.Member != nil {
 		l.Takes = append(l.Takes, voting.RemovalID(n.Name, n.Member.ID))
@@ -43,7 +40,7 @@ func (n Node) Leaving(stuck IfStuck) Leaving {
 
 // Emptying returns the same for a node that is only drained.
 func Emptying(node string, stuck IfStuck) Leaving {
-	return Leaving{Name: node, Done: drainID(node), Same: func(use kube.NodeUse) bool { return use.Exists }, IfStuck: stuck, Goal: "drained"}
+	return Leaving{Name: node, Done: drainID(node), Same: func(state kube.NodeState) bool { return state.Exists() }, IfStuck: stuck, Goal: "drained"}
 }
 
 // Left is the state of a node after an interrupted run. Kept says what keeps it out of service.
@@ -58,13 +55,13 @@ func (l Leaving) Look(ctx context.Context, access *cluster.Client) (Left, error)
 	if err != nil {
 		return Left{}, err
 	}
-	use, err := api.NodeUse(ctx, l.Name)
-	if err != nil || !l.Same(use) {
+	state, err := api.NodeState(ctx, l.Name)
+	if err != nil || !l.Same(state) {
 		return Left{}, err
 	}
 	by, err := api.ExcludedByDrover(ctx, l.Name)
 	left := Left{Exists: true}
-	if use.Cordoned {
+	if state.Cordoned {
 		left.Kept = append(left.Kept, "cordoned")
 	}
 	if by {
@@ -111,8 +108,8 @@ func Reopen(ctx context.Context, access *cluster.Client, node string) error {
 	if err := errors.Join(api.Cordon(ctx, node, false), api.Include(ctx, node)); err != nil {
 		return err
 	}
-	use, err := api.NodeUse(ctx, node)
-	if err == nil && use.Cordoned {
+	state, err := api.NodeState(ctx, node)
+	if err == nil && state.Cordoned {
 		err = fmt.Errorf("%s was cordoned again by another client", node)
 	}
 	return err

@@ -29,21 +29,22 @@ var errAlive = errors.New("it is alive")
 const (
 	// silenceDuration is how long a node must send no heartbeat to count as dead. The pods of a dead node
 	// are deleted without an eviction. If the node were alive, that would violate disruption
-	// budgets, lose data, and run the pod of a StatefulSet twice.
+	// budgets, lose data, and run the pod of a StatefulSet twice. It is also longer than an etcd election,
+	// or an interruption by a busy disk or an unstable link.
 	silenceDuration = 30 * time.Second
 	// decisionLimit is the time limit of the check. After a failed query, the silence starts again.
 	decisionLimit = 3 * time.Minute
 )
 
-// isDead decides once in a removal whether a node is dead, or why it is not. It measures the silence
+// isDead decides whether a node or the previous machine of a master is dead, or why it is not. It measures the silence
 // with the local clock, because the clocks of the nodes may be wrong.
-func isDead(ctx context.Context, node string, look func(context.Context) (liveness, error), waiting func(string)) (is bool, why string, err error) {
+func isDead(ctx context.Context, node string, check func(context.Context) (liveness, error), waiting func(string)) (is bool, why string, err error) {
 	var last string
 	var since time.Time // zero: no silence observed yet
 	err = wait.For(ctx, wait.Condition{
-		What: "a heartbeat from " + node, Limit: decisionLimit, Every: 2 * time.Second,
+		What: "a heartbeat from " + node, Limit: decisionLimit, Every: time.Second,
 		Check: func(ctx context.Context) error {
-			s, err := look(ctx)
+			s, err := check(ctx)
 			switch {
 			case err != nil:
 				since = time.Time{} // a failed query proves nothing

@@ -36,14 +36,6 @@ type Node struct {
 	Ended bool
 }
 
-// Former is the previous machine of a node whose name another machine takes over.
-type Former struct {
-	UID string // UID of its Node; empty if it has been deleted
-	// Machine is the name of the connection to the previous machine, if its address is known and is
-	// not that of the new machine.
-	Machine string
-}
-
 // On returns the name of the connection to the node's machine.
 func (n Node) On() string {
 	if n.Former != nil {
@@ -55,9 +47,17 @@ func (n Node) On() string {
 // LeavesAddress reports whether no machine uses the node's address afterwards.
 func (n Node) LeavesAddress() bool { return n.Former == nil || n.Former.Machine != "" }
 
+// deletionID returns the ID of the step that deletes the Node.
+func (n Node) deletionID() plan.ID {
+	if n.Former != nil { // a new Node with this name follows
+		return FormerNodeID(n.Name)
+	}
+	return id("node", n.Name)
+}
+
 // isNode reports whether an existing Node is the one to remove.
-func (n Node) isNode(use kube.NodeUse) bool {
-	return use.Exists && (n.Former == nil || n.Former.UID == use.UID)
+func (n Node) isNode(state kube.NodeState) bool {
+	return state.Exists() && (n.Former == nil || n.Former.UID == state.UID)
 }
 
 // Inputs are the inputs of a removal.
@@ -86,15 +86,14 @@ type Inputs struct {
 type Steps struct {
 	Resources              []resource.Resource
 	Drained, Gone, Emptied []plan.ID
-	// Before has, for each node whose name another machine takes over, what must be done before the
-	// new Node is created.
-	Before map[string][]plan.ID
+	// Former are the previous machines, by the name that another machine takes over.
+	Former map[string]Former
 }
 
 // Of returns the resources that remove nodes. Masters are removed one after the other, in order.
 // forgotten are the changes that remove the nodes from the BIG-IPs; the hosts are reset after them.
 func Of(in Inputs, forgotten []plan.ID) Steps {
-	s := Steps{Before: map[string][]plan.ID{}}
+	s := Steps{Former: map[string]Former{}}
 	add := func(r resource.Resource) plan.ID {
 		s.Resources = append(s.Resources, r)
 		return r.Item().ID
@@ -135,7 +134,9 @@ func Of(in Inputs, forgotten []plan.ID) Steps {
 		free := add(blocksGone(n.Name, gone))
 		s.Gone = append(s.Gone, gone, free)
 		if n.Former != nil {
-			s.Before[n.Name] = []plan.ID{gone, free}
+			former := *n.Former
+			former.Gone = []plan.ID{gone, free}
+			s.Former[n.Name] = former
 		}
 		if n.Master {
 			before = []plan.ID{gone}
@@ -268,18 +269,15 @@ func checkedBefore(s resource.Step, check func(context.Context, resource.Env) er
 // NodeDeleted deletes the Node, which also deletes Calico's data about it, and the remaining pods of
 // the node: there is no kubelet to terminate them.
 func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
-	name, kind := n.Name, "node"
-	if n.Former != nil {
-		kind = "former-node" // a new Node with this name follows
-	}
+	name := n.Name
 	return resource.Step{
-		ID: id(kind, name), Needs: needs, Want: nil,
+		ID: n.deletionID(), Needs: needs, Want: nil,
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			use, err := nodeUse(ctx, seen.Cluster, name)
+			state, err := nodeState(ctx, seen.Cluster, name)
 			if err != nil {
 				return nil, err
 			}
-			if use.Exists && !n.isNode(use) { // it is the Node of the new machine
+			if state.Exists() && !n.isNode(state) { // it is the Node of the new machine
 				return nil, nil
 			}
 			api, err := seen.Cluster.API(ctx)
@@ -290,7 +288,7 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 			switch {
 			case err != nil:
 				return nil, err
-			case use.Exists:
+			case state.Exists():
 				return plan.State{"Node": "there"}, nil
 			case len(left) > 0:
 				return plan.State{"pods": "left behind"}, nil
@@ -315,20 +313,20 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 					return err
 				}
 			}
-			if err := api.Delete(ctx, kube.Ref{Key: kube.Key{Kind: "Node", Name: name}, Version: "v1"}); err != nil {
+			if err := deleteNode(ctx, w.Cluster, name); err != nil {
 				return err
 			}
 			return wait.For(ctx, wait.Condition{
 				What: "Node " + name + " and its pods to be gone", Limit: 2 * time.Minute, Every: 300 * time.Millisecond,
 				Check: func(ctx context.Context) error {
-					use, err := nodeUse(ctx, w.Cluster, name)
+					state, err := nodeState(ctx, w.Cluster, name)
 					if err != nil {
 						return err
 					}
 					switch {
-					case use.Exists && use.Finalizers != "":
-						return fmt.Errorf("the Node is being deleted, but its finalizers block that: %s", use.Finalizers)
-					case use.Exists:
+					case state.Exists() && state.Finalizers != "":
+						return fmt.Errorf("the Node is being deleted, but its finalizers block that: %s", state.Finalizers)
+					case state.Exists():
 						return errors.New("the Node still exists")
 					}
 					return api.DeletePodsOf(ctx, name)
@@ -344,9 +342,9 @@ func requireNodeDown(ctx context.Context, w resource.Env, n Node) error {
 	if n.Reached {
 		return nil
 	}
-	use, err := nodeUse(ctx, w.Cluster, n.Name)
+	state, err := nodeState(ctx, w.Cluster, n.Name)
 	switch {
-	case err != nil || !n.isNode(use) || !use.KubeletAlive:
+	case err != nil || !n.isNode(state) || !state.KubeletAlive:
 	case n.Former == nil:
 		err = fmt.Errorf("%s sends heartbeats again, but its host was not reset, so its Node was not deleted. Make the host reachable or power it off, then run the same command again", n.Name)
 	default:

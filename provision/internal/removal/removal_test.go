@@ -74,10 +74,10 @@ func TestOrderBeforeAnother(t *testing.T) {
 			t.Errorf("no %s: %v", want, ids)
 		}
 	}
-	if got := s.Before["n2"]; !slices.Equal(got, []plan.ID{"cluster/former-node:n2", "cluster/blocks:n2"}) {
+	if got := s.Former["n2"].Gone; !slices.Equal(got, []plan.ID{"cluster/former-node:n2", "cluster/blocks:n2"}) {
 		t.Errorf("before another: %v", got)
 	}
-	if n.isNode(kube.NodeUse{Exists: true, UID: "another"}) || !n.isNode(kube.NodeUse{Exists: true, UID: "u"}) {
+	if n.isNode(kube.NodeState{Name: "n2", UID: "another"}) || !n.isNode(kube.NodeState{Name: "n2", UID: "u"}) {
 		t.Error("another's Node is taken for the one to go")
 	}
 	n.Former.Machine = ""

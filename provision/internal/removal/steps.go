@@ -55,11 +55,11 @@ func Cordon(node string, yes bool, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: id("cordon", node), Needs: needs, Want: plan.State{"schedulable": words[yes]},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			use, err := nodeUse(ctx, seen.Cluster, node)
+			state, err := nodeState(ctx, seen.Cluster, node)
 			if err != nil {
 				return nil, err
 			}
-			return plan.State{"schedulable": words[use.Cordoned]}, nil
+			return plan.State{"schedulable": words[state.Cordoned]}, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			api, err := w.Cluster.API(ctx)
@@ -95,11 +95,11 @@ func Exclude(node string, blind bool, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: id("exclude", node), Needs: needs, Want: plan.State{"announces services": "no"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			use, err := nodeUse(ctx, seen.Cluster, node)
+			state, err := nodeState(ctx, seen.Cluster, node)
 			if err != nil {
 				return nil, err
 			}
-			return plan.State{"announces services": map[bool]string{true: "no", false: "yes"}[use.Excluded]}, nil
+			return plan.State{"announces services": map[bool]string{true: "no", false: "yes"}[state.Excluded]}, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			api, err := w.Cluster.API(ctx)
@@ -146,12 +146,12 @@ func Include(node string) resource.Step {
 	}
 }
 
-func nodeUse(ctx context.Context, access *cluster.Client, node string) (kube.NodeUse, error) {
+func nodeState(ctx context.Context, access *cluster.Client, node string) (kube.NodeState, error) {
 	api, err := access.API(ctx)
 	if err != nil {
-		return kube.NodeUse{}, err
+		return kube.NodeState{}, err
 	}
-	return api.NodeUse(ctx, node)
+	return api.NodeState(ctx, node)
 }
 
 // drainID returns the ID of a drain.
@@ -173,11 +173,11 @@ func Drained(node string, lives LivenessCheck, d Drain, needs ...plan.ID) resour
 			if err != nil {
 				return nil, err
 			}
-			use, err := api.NodeUse(ctx, node)
+			state, err := api.NodeState(ctx, node)
 			if err != nil {
 				return nil, err
 			}
-			return drainState(pods, use), nil
+			return drainState(pods, state), nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			err := d.perform(ctx, w, node, checkLiveness(w, node, lives))
@@ -191,11 +191,11 @@ func Drained(node string, lives LivenessCheck, d Drain, needs ...plan.ID) resour
 
 // drainState returns the pods to evict. A node that is not cordoned does not count as drained,
 // because pods may be scheduled on it before the plan is approved.
-func drainState(pods []corev1.Pod, use kube.NodeUse) plan.State {
+func drainState(pods []corev1.Pod, state kube.NodeState) plan.State {
 	switch {
 	case len(pods) > 0:
 		return plan.State{"pods": names(pods)}
-	case !use.Cordoned:
+	case !state.Cordoned:
 		return plan.State{"pods": "none, but new pods can still be scheduled"}
 	}
 	return plan.State{"pods": "none"}

@@ -9,7 +9,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/membership"
+	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -44,8 +44,7 @@ func (r *removing) present() *inventory.Cluster {
 		if h.Role == inventory.RoleMaster {
 			return !slices.Contains(r.in.Observed.Masters, h.Name)
 		}
-		_, noted := r.in.Observed.Probes[h.Name].Texts[membership.Path]
-		return !noted && r.p.Away[h.Name] == nil
+		return !identity.HasNote(r.in.Observed.Probes[h.Name]) && r.p.Away[h.Name] == nil
 	})
 }
 

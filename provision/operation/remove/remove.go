@@ -179,7 +179,7 @@ func (r *removing) find() error {
 func (r *removing) steps() []resource.Resource {
 	r.p.Goals = r.goals()
 	steps, d := r.removal(), &r.in.Desired
-	d.Drained, d.Gone, d.Emptied, d.Former, d.Leaving = steps.Drained, steps.Gone, steps.Emptied, r.former(steps), r.leavingMasters()
+	d.Drained, d.Gone, d.Emptied, d.Former, d.Leaving = steps.Drained, steps.Gone, steps.Emptied, steps.Former, r.leavingMasters()
 	return steps.Resources
 }
 

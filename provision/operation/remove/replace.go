@@ -6,10 +6,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/kube"
-	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/removal"
 )
@@ -35,9 +33,8 @@ func (r *removing) meetFormer() error {
 		if m.Err != nil {
 			return m.Err
 		}
-		have := identity.PreviousMachine{Node: node.UID != "", Address: node.Address, Left: m.Remains}
-		former, problem := identity.Former(h, r.in.Observed.Probes[h.Name], have)
-		switch _, noted := r.in.Observed.Probes[h.Name].Texts[membership.Path]; {
+		former, problem := identity.Former(h, r.in.Observed.Probes[h.Name], node, m.Remains)
+		switch {
 		case problem != nil:
 			problems = append(problems, *problem)
 		case former:
@@ -46,7 +43,7 @@ func (r *removing) meetFormer() error {
 				return err
 			}
 			r.p.Leaving = append(r.p.Leaving, n)
-		case noted && have.Node:
+		case identity.HasNote(r.in.Observed.Probes[h.Name]) && node.UID != "":
 			r.p.Warnings = append(r.p.Warnings, removal.NotReplaced(h.Name, fmt.Sprintf("run `drover node remove %s` before, which drains it, and `drover node add %[1]s` then", h.Name)))
 		}
 	}
@@ -63,7 +60,7 @@ func (r *removing) meetFormer() error {
 // cluster knows it at that one's address it is not looked for: another is there.
 func (r *removing) toSucceed(h inventory.Host, node kube.NodeState) (removal.Node, error) {
 	n := removal.Node{Name: h.Name, Address: node.Address, Former: &removal.Former{UID: node.UID}}
-	if !n.Address.IsValid() || n.Address == h.Address {
+	if !identity.NodeElsewhere(node, h.Address) {
 		return n, nil
 	}
 	n.Former.Machine = observed.PreviousName(h.Name, n.Address)
@@ -71,17 +68,6 @@ func (r *removing) toSucceed(h inventory.Host, node kube.NodeState) (removal.Nod
 		r.p.Away[n.Former.Machine] = why
 	}
 	return n, r.reached(&n, h)
-}
-
-// former are the Nodes that have to be gone before those that take their names.
-func (r *removing) former(steps removal.Steps) map[string]desired.Former {
-	out := map[string]desired.Former{}
-	for _, n := range r.p.Leaving {
-		if n.Former != nil {
-			out[n.Name] = desired.Former{UID: n.Former.UID, Gone: steps.Before[n.Name]}
-		}
-	}
-	return out
 }
 
 // warnOfFormer tells of machines whose place others take, and that are not reset.

@@ -164,6 +164,6 @@ func (r *resetting) leavesNode(name string) bool {
 	if r.all || state.Phase != identity.Existing || state.API.Err != nil {
 		return false
 	}
-	machine := state.Probes[name].MachineID
-	return !r.isBare(name) || machine != "" && machine == state.Node(name).Machine
+	match, _ := identity.Expected{Cluster: r.in.Cluster.Name, Name: name, MachineID: state.Node(name).Machine}.Compare(state.Probes[name])
+	return !r.isBare(name) || match == identity.Same
 }

@@ -1,0 +1,139 @@
+package removal
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+
+	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/voting"
+	"github.com/droverctl/drover/provision/plan"
+)
+
+// Former is the previous machine of a node whose name another machine takes over.
+type Former struct {
+	UID string // UID of its Node; empty if it has been deleted
+	// Machine is the name of the connection to the previous machine, if its address is known and is
+	// not that of the new machine.
+	Machine string
+	// Gone are the steps that must be done before the new Node is created. Of sets it in Steps.
+	Gone []plan.ID
+}
+
+// FormerNodeID returns the ID of the step that deletes the Node of a previous machine.
+func FormerNodeID(name string) plan.ID { return id("former-node", name) }
+
+// HasNode reports whether the Node with this name is still that of the previous machine.
+func (f Former) HasNode(ctx context.Context, access *cluster.Client, name string) (bool, error) {
+	state, err := nodeState(ctx, access, name)
+	return err == nil && Node{Former: &f}.isNode(state), err
+}
+
+// PreviousMaster returns the steps that remove the previous machine of a master that joins at address.
+// Each needs the one before it, and the first needs after.
+//
+// Unlike a kube-node, that machine is not drained, and its address blocks are not waited for: etcd
+// lacks a member until the new machine has joined, and its repair must not depend on pods or Calico.
+func PreviousMaster(j identity.Joiner, address netip.Addr, after plan.ID) (steps []resource.Step) {
+	add := func(s resource.Step) { steps, after = append(steps, s), s.ID }
+	if j.Elsewhere {
+		add(previousMasterDown(j, address, after))
+	}
+	if j.FormerNode != "" {
+		add(previousMasterNodeDeleted(j, after))
+	}
+	if j.Former != nil {
+		member := voting.Removal{ID: voting.RemovalID(j.Name, j.Former.ID), Member: *j.Former, What: "of the previous machine"}
+		add(member.Gone(after))
+	}
+	return steps
+}
+
+// previousMasterDown fails unless the previous machine is dead. Two machines must not have the same name:
+// both kubelets would report the status of the same Node.
+func previousMasterDown(j identity.Joiner, address netip.Addr, needs ...plan.ID) resource.Step {
+	var confirmed bool // by this run
+	want := plan.State{"heard": "nothing"}
+	return resource.Step{
+		ID: id("former-silent", j.Name), Needs: needs, Want: want,
+		ReadState: func(context.Context, resource.Observation) (plan.State, error) {
+			if !confirmed {
+				return nil, nil
+			}
+			return want, nil
+		},
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
+			err := requireDead(ctx, j.Name, checkPreviousMaster(w.Cluster, j, address), w.Waiting)
+			confirmed = err == nil
+			return err
+		},
+	}
+}
+
+// requireDead returns an error unless the previous machine with this name is dead.
+func requireDead(ctx context.Context, name string, check func(context.Context) (liveness, error), waiting func(string)) error {
+	dead, why, err := isDead(ctx, "the previous machine of "+name, check, waiting)
+	if err == nil && !dead {
+		err = fmt.Errorf("%s cannot be replaced: %s. Power the previous machine off", name, why)
+	}
+	return err
+}
+
+// checkPreviousMaster returns a liveness check that uses the etcd member and the heartbeats of a master's
+// previous machine. A missing Node is no proof of death here, because etcd may run without one.
+func checkPreviousMaster(access *cluster.Client, j identity.Joiner, address netip.Addr) func(context.Context) (liveness, error) {
+	return func(ctx context.Context) (liveness, error) {
+		status, err := access.EtcdStatus(ctx)
+		if err != nil {
+			return liveness{}, err
+		}
+		api, err := access.API(ctx)
+		if err != nil {
+			return liveness{}, err
+		}
+		node, err := api.NodeState(ctx, j.Name)
+		if err != nil {
+			return liveness{}, err
+		}
+		if runs := j.Runs(address, status, node); runs != nil {
+			return liveness{evidence: runs.Error()}, nil
+		}
+		if !identity.NodeElsewhere(node, address) {
+			return liveness{}, nil
+		}
+		heartbeat, err := api.Heartbeat(ctx, j.Name)
+		return liveness{last: heartbeat.Last}, err
+	}
+}
+
+// previousMasterNodeDeleted deletes the Node of a master's previous machine, with the status that its
+// kubelet reported.
+func previousMasterNodeDeleted(j identity.Joiner, needs ...plan.ID) resource.Step {
+	former := Former{UID: j.FormerNode}
+	return resource.Step{
+		ID: FormerNodeID(j.Name), Needs: needs,
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
+			if exists, err := former.HasNode(ctx, seen.Cluster, j.Name); !exists {
+				return nil, err
+			}
+			return plan.State{"node": "of the previous machine"}, nil
+		},
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
+			if exists, err := former.HasNode(ctx, w.Cluster, j.Name); !exists {
+				return err
+			}
+			return deleteNode(ctx, w.Cluster, j.Name)
+		},
+	}
+}
+
+func deleteNode(ctx context.Context, access *cluster.Client, name string) error {
+	api, err := access.API(ctx)
+	if err != nil {
+		return err
+	}
+	return api.Delete(ctx, kube.Ref{Key: kube.Key{Kind: "Node", Name: name}, Version: "v1"})
+}
