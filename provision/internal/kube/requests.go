@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	resourcehelper "k8s.io/component-helpers/resource"
 )
 
 // Amount is CPU in millicores and memory in bytes.
@@ -12,6 +13,25 @@ type Amount struct{ CPU, Memory int64 }
 func amountOf(r corev1.ResourceList) Amount { return Amount{r.Cpu().MilliValue(), r.Memory().Value()} }
 
 func (a Amount) plus(b Amount) Amount { return Amount{a.CPU + b.CPU, a.Memory + b.Memory} }
+
+// requests returns what the scheduler reserves for a pod, also while it is resized in place.
+func requests(p *corev1.Pod) corev1.ResourceList {
+	return resourcehelper.PodRequests(p, resourcehelper.PodResourcesOptions{UseStatusResources: true})
+}
+
+// extendedOf returns the positive amounts of all resources but CPU, memory and pods, or nil.
+func extendedOf(r corev1.ResourceList) (out map[string]int64) {
+	for name, q := range r {
+		if name == corev1.ResourceCPU || name == corev1.ResourceMemory || name == corev1.ResourcePods || q.Value() <= 0 {
+			continue
+		}
+		if out == nil {
+			out = map[string]int64{}
+		}
+		out[string(name)] = q.Value()
+	}
+	return out
+}
 
 // Asked returns the requests of all pods that would be recreated elsewhere, whether they are
 // scheduled or not.

@@ -51,6 +51,13 @@ func TestWithoutRoom(t *testing.T) {
 			}}}
 		}
 	}
+	gpu := func(p *corev1.Pod) {
+		p.Spec.Containers[0].Resources.Requests["example.com/gpu"] = amount.MustParse("1")
+	}
+	twoGPUs := func(n *corev1.Node) { n.Status.Allocatable["example.com/gpu"] = amount.MustParse("2") }
+	spread := func(p *corev1.Pod) {
+		p.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{TopologyKey: "name", MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}}
+	}
 	nowhere := func(name string) []string {
 		return []string{"ns/" + name + " (no remaining node accepts it: see node labels, taints and cordons)"}
 	}
@@ -69,6 +76,26 @@ func TestWithoutRoom(t *testing.T) {
 		"cordoned":        {[]corev1.Node{worker("a", "1", "1Gi"), worker("b", "1", "1Gi", cordoned)}, []corev1.Pod{runs("a", "p", "0", "0")}, nowhere("p")},
 		"selector":        {[]corev1.Node{worker("a", "1", "1Gi"), worker("b", "1", "1Gi")}, []corev1.Pod{runs("a", "p", "0", "0", func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"name": "c"} })}, nowhere("p")},
 		"affinity":        {[]corev1.Node{worker("a", "1", "1Gi"), worker("b", "1", "1Gi")}, []corev1.Pod{runs("a", "p", "0", "0", onlyOn("name", "c")), runs("a", "q", "0", "0", onlyOn("name", "b"))}, nowhere("p")},
+		"affinity by host name": {
+			[]corev1.Node{worker("b", "1", "1Gi"), worker("c", "1", "1Gi", func(n *corev1.Node) { n.Labels["name"] = "b" })},
+			[]corev1.Pod{runs("a", "p", "0", "0", onlyOn(corev1.LabelHostname, "a")), runs("a", "q", "0", "0", onlyOn(corev1.LabelHostname, "c"))},
+			nowhere("p"),
+		},
+		"extended resources": {
+			[]corev1.Node{worker("b", "1", "1Gi", twoGPUs), worker("c", "1", "1Gi")},
+			[]corev1.Pod{runs("a", "p", "0", "0", gpu), runs("a", "q", "0", "0", gpu), runs("b", "r", "1m", "0", gpu)},
+			[]string{"ns/q (no node left has enough of example.com/gpu)"},
+		},
+		"the small pod may take the only node for the large one": {
+			[]corev1.Node{worker("b", "1", "1Gi"), worker("c", "300m", "1Gi")},
+			[]corev1.Pod{runs("a", "large", "1", "0"), runs("a", "small", "300m", "0")},
+			[]string{"ns/large (requests 1 CPU and 0 memory)"},
+		},
+		"topology spread": {
+			[]corev1.Node{worker("b", "1", "1Gi"), worker("c", "1", "1Gi", tainted)},
+			[]corev1.Pod{runs("a", "p", "0", "0", spread), runs("b", "q", "0", "0", spread)},
+			[]string{"ns/p (1 node left with room, but its topology spread allows none of them: rule 1, over name: c has 0 and can take no more, and none may have over 1 more than that)"},
+		},
 		"pods that are not recreated": {[]corev1.Node{worker("a", "1", "1Gi")}, []corev1.Pod{
 			runs("a", "alone", "9", "0", func(p *corev1.Pod) { p.OwnerReferences = nil }),
 			runs("a", "agent", "9", "0", func(p *corev1.Pod) { p.OwnerReferences = []metav1.OwnerReference{by("DaemonSet", "agent")} }),

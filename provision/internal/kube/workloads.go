@@ -16,8 +16,7 @@ type Placed struct {
 	// Fixed are the resources, by node, of pods that are not recreated elsewhere: static pods and
 	// pods that are terminating.
 	Fixed map[string]placement.Resources
-	// Loose are workloads with rules that package placement does not support, such as node affinity
-	// and pod affinity.
+	// Loose are workloads with required pod affinity or anti-affinity, which package placement ignores.
 	Loose []string
 }
 
@@ -27,28 +26,23 @@ func (l Load) Placed() Placed {
 	index := map[string]int{}
 	for i := range l.Pods {
 		p := &l.Pods[i]
-		by, asks := metav1.GetControllerOf(p), resources(p)
-		daemon := by != nil && by.Kind == "DaemonSet"
+		daemon := isDaemon(p)
 		if !daemon && !evictable(p) || p.DeletionTimestamp != nil {
 			if at := p.Spec.NodeName; at != "" {
-				f := out.Fixed[at]
+				f, asks := out.Fixed[at], resources(p)
 				out.Fixed[at] = placement.Resources{CPU: f.CPU + asks.CPU, Memory: f.Memory + asks.Memory, Pods: f.Pods + 1}
 			}
 			continue
 		}
-		name, kind := podName(p), ""
-		if by != nil {
-			name, kind = p.Namespace+"/"+by.Name, by.Kind
-		}
-		key := fmt.Sprint(kind, name, asks)
+		key := workloadKey(p)
 		at, known := index[key]
 		if !known {
 			at = len(out.Workloads)
 			index[key] = at
-			w, loose := workloadOf(p, name, asks, daemon)
+			w := workloadOf(p)
 			out.Workloads = append(out.Workloads, w)
-			if loose {
-				out.Loose = append(out.Loose, name)
+			if !daemon && requiresPodAffinity(p) {
+				out.Loose = append(out.Loose, w.Name)
 			}
 		}
 		w := &out.Workloads[at]
@@ -68,10 +62,41 @@ func resources(p *corev1.Pod) placement.Resources {
 	return placement.Resources{CPU: a.CPU, Memory: a.Memory}
 }
 
-// workloadOf converts a pod into a workload with no replicas. loose is true if the pod has rules
-// that package placement does not support.
-func workloadOf(p *corev1.Pod, name string, asks placement.Resources, daemon bool) (w placement.Workload, loose bool) {
-	w = placement.Workload{Name: name, Requests: asks, NodeSelector: p.Spec.NodeSelector, DaemonSet: daemon, Running: map[string]int{}}
+func isDaemon(p *corev1.Pod) bool {
+	by := metav1.GetControllerOf(p)
+	return by != nil && by.Kind == "DaemonSet"
+}
+
+// workloadName returns the namespace and name of a pod's controller, or of the pod if it has none.
+func workloadName(p *corev1.Pod) string {
+	if by := metav1.GetControllerOf(p); by != nil {
+		return p.Namespace + "/" + by.Name
+	}
+	return podName(p)
+}
+
+// workloadKey is the same for pods that are replicas of one workload. The pods of one controller can
+// differ, for example during an update.
+func workloadKey(p *corev1.Pod) string {
+	kind := ""
+	if by := metav1.GetControllerOf(p); by != nil {
+		kind = by.Kind
+	}
+	w := workloadOf(p)
+	if w.DaemonSet { // a node runs one of its pods, even if they have different rules
+		return fmt.Sprint(kind, w.Name, w.Requests)
+	}
+	return fmt.Sprint(kind, w.Name, w.Requests, w.Extended, w.NodeSelector, w.NodeAffinity.String(), w.Tolerations)
+}
+
+// workloadOf converts a pod into a workload with no replicas.
+func workloadOf(p *corev1.Pod) placement.Workload {
+	requested := requests(p)
+	sum := amountOf(requested)
+	w := placement.Workload{
+		Name: workloadName(p), Requests: placement.Resources{CPU: sum.CPU, Memory: sum.Memory}, Extended: extendedOf(requested),
+		NodeSelector: p.Spec.NodeSelector, DaemonSet: isDaemon(p), Running: map[string]int{},
+	}
 	for _, t := range p.Spec.Tolerations {
 		w.Tolerations = append(w.Tolerations, placement.Toleration{
 			Key: t.Key, Value: t.Value, Exists: t.Operator == corev1.TolerationOpExists, Effect: placement.Effect(t.Effect),
@@ -85,12 +110,24 @@ func workloadOf(p *corev1.Pod, name string, asks placement.Resources, daemon boo
 		s.HonorTaints = c.NodeTaintsPolicy != nil && *c.NodeTaintsPolicy == corev1.NodeInclusionPolicyHonor
 		w.Spread = append(w.Spread, s)
 	}
-	if a := p.Spec.Affinity; a != nil && !daemon { // each pod of a DaemonSet has a node affinity for its own node
-		loose = a.NodeAffinity != nil && a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil ||
-			a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0 ||
-			a.PodAntiAffinity != nil && len(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0
+	// Each pod of a DaemonSet has a node affinity for its own node.
+	if a := p.Spec.Affinity; a != nil && a.NodeAffinity != nil && !w.DaemonSet {
+		w.NodeAffinity = a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
 	}
-	return w, loose
+	return w
+}
+
+func requiresPodAffinity(p *corev1.Pod) bool {
+	a := p.Spec.Affinity
+	return a != nil && (a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0 ||
+		a.PodAntiAffinity != nil && len(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0)
+}
+
+func taintsOf(n *corev1.Node) (out []placement.Taint) {
+	for _, t := range n.Spec.Taints {
+		out = append(out, placement.Taint{Key: t.Key, Value: t.Value, Effect: placement.Effect(t.Effect)})
+	}
+	return out
 }
 
 // NodeRules are the properties of a node that restrict which pods it accepts.
@@ -106,11 +143,11 @@ func (l Load) Rules() map[string]NodeRules {
 	for i := range l.Nodes {
 		n := &l.Nodes[i]
 		s := NodeRules{Labels: n.Labels, Cordoned: n.Spec.Unschedulable}
-		for _, t := range n.Spec.Taints {
+		for _, t := range taintsOf(n) {
 			// Taints that Kubernetes sets for a node's state are temporary, or stand for the
 			// cordon.
 			if !strings.HasPrefix(t.Key, stateTaint) {
-				s.Taints = append(s.Taints, placement.Taint{Key: t.Key, Value: t.Value, Effect: placement.Effect(t.Effect)})
+				s.Taints = append(s.Taints, t)
 			}
 		}
 		out[n.Name] = s

@@ -28,6 +28,7 @@ func TestPlaced(t *testing.T) {
 	}
 	bound := func(p *corev1.Pod) {
 		p.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{}}}
+		p.Spec.Affinity.PodAntiAffinity = &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{}}}
 	}
 	l := Load{Pods: []corev1.Pod{
 		runs("n1", "a-1", "500m", "1Gi", of("a"), ruled), runs("n2", "a-2", "500m", "1Gi", of("a"), ruled), runs("", "a-3", "500m", "1Gi", of("a"), ruled),
@@ -45,7 +46,7 @@ func TestPlaced(t *testing.T) {
 				Tolerations: []placement.Toleration{{Key: "gpu", Exists: true}}, Spread: []placement.Spread{{Over: "zone", MaxSkew: 2, Hard: true, HonorTaints: true}},
 			},
 			{Name: ns + "/a", Replicas: 1, Requests: ask(250, 1<<30), Running: map[string]int{"n1": 1}},
-			{Name: ns + "/b", Replicas: 1, Requests: ask(1000, 0), Running: map[string]int{"n1": 1}},
+			{Name: ns + "/b", Replicas: 1, Requests: ask(1000, 0), NodeAffinity: &corev1.NodeSelector{}, Running: map[string]int{"n1": 1}},
 			{Name: ns + "/ds", Requests: ask(250, 64<<20), DaemonSet: true, Running: map[string]int{}},
 		},
 		Fixed: map[string]placement.Resources{"n1": {CPU: 1050, Memory: 1 << 30, Pods: 2}},

@@ -2,7 +2,8 @@
 // cluster. It is pure and deterministic.
 //
 // It models the scheduler with its default settings. A node accepts a pod if the pod tolerates its
-// taints and selects its labels, if CPU, memory and the number of pods suffice, and if no hard
+// taints and selects it by node selector and required node affinity, if CPU, memory, extended
+// resources and the number of pods suffice, and if no hard
 // topology spread rule forbids it. Among these nodes, the one with the highest score gets the pod:
 //
 //	LeastAllocated + BalancedAllocation + 2 × PodTopologySpread + 3 × TaintToleration
@@ -14,7 +15,7 @@
 // the results are meant to hold for every choice that the scheduler may make.
 //
 // Not modeled are affinity between pods, preferred node affinity, priorities and preemption, volumes,
-// ports and extended resources. Callers must consider them where they matter.
+// and ports. Callers must consider them where they matter.
 //
 // # What a result promises
 //

@@ -3,15 +3,18 @@ package placement
 import (
 	"cmp"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 // fleet has the nodes as numbers, in the scheduler's order: one of each failure domain in turn. It
 // does not change.
 type fleet struct {
 	nodes   []Node
+	objects []*corev1.Node // by node: what selectors are matched against
 	index   map[string]int32
 	kind    []int32            // by node: index into kinds
-	kinds   []*Node            // one node for each set of nodes with the same taints and the same labels, except for the host name
+	kinds   []int32            // one node for each set of nodes with the same taints and the same labels, except for the host name
 	domains map[string][]int32 // nodes by failure domain
 	topos   map[string]*topology
 }
@@ -45,20 +48,21 @@ func newFleet(nodes []Node) *fleet {
 		n := &f.nodes[i]
 		f.domains[n.domain()] = append(f.domains[n.domain()], int32(i))
 		f.index[n.Name] = int32(i)
-		key := likeness(n)
+		f.objects = append(f.objects, n.object())
+		key := kindKey(n)
 		kind, known := kinds[key]
 		if !known {
 			kind = int32(len(f.kinds))
-			kinds[key], f.kinds = kind, append(f.kinds, n)
+			kinds[key], f.kinds = kind, append(f.kinds, int32(i))
 		}
 		f.kind = append(f.kind, kind)
 	}
 	return f
 }
 
-// likeness returns the same text for nodes that accept the same pods, except for pods that select a
+// kindKey returns the same text for nodes that accept the same pods, except for pods that select a
 // host by name.
-func likeness(n *Node) string {
+func kindKey(n *Node) string {
 	var b strings.Builder
 	add := func(parts ...string) {
 		for _, p := range parts {
@@ -110,13 +114,12 @@ type work struct {
 	selects    []bool // by kind of node: its labels match
 	avoids     []int32
 	hasAvoided bool   // some kind has PreferNoSchedule taints that are not tolerated
-	host       string // the host that it selects by name, if any
+	byName     []bool // by node, if its selector depends on node names: it matches; selects is all true then
 	hard       []rule
 	soft       []rule
 	ownRules   bool
 	// scored are the requests that the scheduler uses to compare nodes. It has defaults for pods
 	// without requests.
-	// nothing is not for free.
 	scored Resources
 }
 
@@ -128,25 +131,23 @@ type rule struct {
 }
 
 func (f *fleet) work(w *Workload) *work {
-	out := &work{Workload: w, host: w.NodeSelector[LabelHost], ownRules: len(w.Spread) > 0, scored: w.Requests}
+	out := &work{Workload: w, ownRules: len(w.Spread) > 0, scored: w.Requests}
 	if out.scored.CPU == 0 {
 		out.scored.CPU = 100
 	}
 	if out.scored.Memory == 0 {
 		out.scored.Memory = 200 << 20
 	}
-	anyHost := *w
-	if out.host != "" {
-		anyHost.NodeSelector = map[string]string{}
-		for key, value := range w.NodeSelector {
-			if key != LabelHost {
-				anyHost.NodeSelector[key] = value
-			}
+	selects := w.selector()
+	if w.selectsByName() {
+		out.byName = make([]bool, len(f.nodes))
+		for n, object := range f.objects {
+			out.byName[n] = selects(object)
 		}
 	}
 	for _, n := range f.kinds {
-		taints := n.taints()
-		selected := anyHost.selects(n)
+		taints := f.nodes[n].taints()
+		selected := out.byName != nil || selects(f.objects[n])
 		avoid := int32(w.untolerated(taints, PreferNoSchedule))
 		out.selects = append(out.selects, selected)
 		out.admits = append(out.admits, selected && w.untolerated(taints, NoSchedule, NoExecute) == 0)
@@ -176,18 +177,13 @@ func (f *fleet) rules(w *work) {
 
 // admitted reports whether a node accepts the pods of a workload, regardless of free resources.
 func (f *fleet) admitted(w *work, n int32) bool {
-	return w.admits[f.kind[n]] && f.named(w, n)
+	return w.admits[f.kind[n]] && w.named(n)
 }
 
 // selected reports whether a node has the labels that a workload selects.
 func (f *fleet) selected(w *work, n int32) bool {
-	return w.selects[f.kind[n]] && f.named(w, n)
+	return w.selects[f.kind[n]] && w.named(n)
 }
 
-func (f *fleet) named(w *work, n int32) bool {
-	if w.host == "" {
-		return true
-	}
-	name, _ := f.nodes[n].label(LabelHost)
-	return name == w.host
-}
+// named applies a selector that depends on the names of nodes.
+func (w *work) named(n int32) bool { return w.byName == nil || w.byName[n] }

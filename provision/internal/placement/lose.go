@@ -163,7 +163,7 @@ func (p *Placement) largest(k, workloads int) (sets [][]string) {
 			if w.DaemonSet || !s.admitted(w, n) {
 				return 0
 			}
-			return s.loads[n].fits(w.Requests)
+			return s.fits(w, n)
 		})
 	}
 	return sets

@@ -24,7 +24,7 @@ func (s *state) more(i, enough int) int {
 func (s *state) roomFor(w *work, enough int) (sum int) {
 	for _, n := range s.order {
 		if s.admitted(w, n) {
-			if sum += int(s.loads[n].fits(w.Requests)); sum >= enough {
+			if sum += int(s.fits(w, n)); sum >= enough {
 				return enough
 			}
 		}
@@ -39,7 +39,7 @@ func (s *state) spreadOver(w *work, c *counter) (sum int) {
 	room := make([]int64, c.values)
 	for _, n := range s.order {
 		if v := c.value[n]; v >= 0 && s.admitted(w, n) {
-			room[v] += s.loads[n].fits(w.Requests)
+			room[v] += s.fits(w, n)
 		}
 	}
 	least := int64(math.MaxInt64)

@@ -93,15 +93,29 @@ func (p *Placement) result(runs []*run, m Margin) Result {
 		r.Order = append(r.Order, p.works[i].Name)
 	}
 	r.Mixed = worst.order.style != inBlocks
-	for i, w := range p.works {
-		j := &worst.jobs[i]
-		o := Outcome{Workload: w.Name, DaemonSet: w.DaemonSet, Placed: j.placed, Missing: j.missing}
-		if j.missing > 0 {
-			o.Short, o.Why = worst.why(i)
-		}
-		r.Workloads = append(r.Workloads, o)
+	for i := range p.works {
+		r.Workloads = append(r.Workloads, worst.outcome(i))
 	}
 	return r
+}
+
+// WorstOutcomes returns for each workload, in the given order, its own worst outcome in the orders that
+// were kept. Which workloads are left without a node depends on the order. No margin is applied.
+func (p *Placement) WorstOutcomes() []Outcome {
+	runs, out := p.found(), make([]Outcome, len(p.works))
+	for i := range out {
+		out[i] = slices.MaxFunc(runs, func(a, b *run) int { return a.jobs[i].missing - b.jobs[i].missing }).outcome(i)
+	}
+	return out
+}
+
+func (s *state) outcome(i int) Outcome {
+	w, j := s.works[i], &s.jobs[i]
+	o := Outcome{Workload: w.Name, DaemonSet: w.DaemonSet, Placed: j.placed, Missing: j.missing}
+	if j.missing > 0 {
+		o.Short, o.Why = s.why(i)
+	}
+	return o
 }
 
 // located adds the nodes of the pods, which takes time in proportion to their number.

@@ -49,4 +49,5 @@ const (
 	ShortCPU      Shortage = "cpu"
 	ShortMemory   Shortage = "memory"
 	ShortTogether Shortage = "together" // there is enough CPU and enough memory, but not on the same node
+	ShortExtended Shortage = "extended" // one of Node.Extended
 )

@@ -41,7 +41,7 @@ func (s *state) daemons(i int) {
 	for _, n := range s.order {
 		switch {
 		case !s.admitted(w, n) || s.on(i, n) > 0:
-		case s.loads[n].holds(w.Requests):
+		case s.holds(w, n):
 			s.put(i, n, 1)
 		default:
 			s.jobs[i].missing++
@@ -57,7 +57,7 @@ func (s *state) find(i int) bool {
 	looked := 0
 	for ; looked < len(s.order) && len(s.found) < enough; looked++ {
 		n := s.order[(s.start+looked)%len(s.order)]
-		if s.loads[n].holds(w.Requests) && s.admitted(w, n) && s.allowed(n) {
+		if s.holds(w, n) && s.admitted(w, n) && s.allowed(n) {
 			s.found = append(s.found, n)
 		}
 	}

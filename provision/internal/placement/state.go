@@ -36,6 +36,29 @@ func (l *load) add(w *work, pods int64) {
 	l.scoredMemory += pods * w.scored.Memory
 }
 
+// nodeResource is one extended resource of one node.
+type nodeResource struct {
+	node int32
+	name string
+}
+
+// fits returns how many more pods of a workload the resources of a node allow.
+func (s *state) fits(w *work, n int32) int64 {
+	pods := s.loads[n].fits(w.Requests)
+	if len(w.Extended) == 0 || s.nodes[n].Extended == nil {
+		return pods
+	}
+	for name, amount := range w.Extended {
+		pods = min(pods, (s.nodes[n].Extended[name]-s.extended[nodeResource{n, name}])/amount)
+	}
+	return max(pods, 0)
+}
+
+// holds reports whether one more pod fits. It is faster than fits.
+func (s *state) holds(w *work, n int32) bool {
+	return s.loads[n].holds(w.Requests) && (len(w.Extended) == 0 || s.fits(w, n) > 0)
+}
+
 // job has the nodes of one workload's pods.
 type job struct {
 	nodes   []int32 // without duplicates, in the order of their first pod
@@ -47,12 +70,13 @@ type job struct {
 // state has nodes with pods on them.
 type state struct {
 	*fleet
-	works  []*work
-	jobs   []job // by index in works
-	loads  []load
-	order  []int32 // the nodes in the scheduler's order
-	start  int     // where the scheduler continues
-	random uint64
+	works    []*work
+	jobs     []job // by index in works
+	loads    []load
+	extended map[nodeResource]int64 // requested amounts of extended resources
+	order    []int32                // the nodes in the scheduler's order
+	start    int                    // where the scheduler continues
+	random   uint64
 	scratch
 }
 
@@ -74,6 +98,7 @@ func newState(f *fleet, works []*work) *state {
 		s.loads[i] = load{maxCPU: a.CPU, maxMemory: a.Memory, maxPod: a.Pods}
 		s.order = append(s.order, int32(i))
 	}
+	s.extended = map[nodeResource]int64{}
 	s.slot = make([]int32, len(f.nodes))
 	for i, w := range works {
 		for _, name := range sorted(w.Running) {
@@ -89,6 +114,7 @@ func newState(f *fleet, works []*work) *state {
 // clone returns an independent copy.
 func (s *state) clone() *state {
 	c := &state{fleet: s.fleet, works: s.works, jobs: slices.Clone(s.jobs), loads: slices.Clone(s.loads), order: s.order, start: s.start, random: s.random}
+	c.extended = maps.Clone(s.extended)
 	c.slot = make([]int32, len(s.nodes))
 	for i := range c.jobs {
 		c.jobs[i].nodes, c.jobs[i].pods = slices.Clip(c.jobs[i].nodes), slices.Clone(c.jobs[i].pods)
@@ -106,6 +132,9 @@ func (s *state) put(i int, n int32, pods int32) {
 	j.pods[s.slot[n]-1] += pods
 	j.placed += int(pods)
 	s.loads[n].add(s.works[i], int64(pods))
+	for name, amount := range s.works[i].Extended {
+		s.extended[nodeResource{n, name}] += amount * int64(pods)
+	}
 }
 
 // on returns how many pods of the current workload a node has.

@@ -3,6 +3,8 @@ package placement
 import (
 	"maps"
 	"slices"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 // Labels of nodes with a meaning in Kubernetes.
@@ -46,16 +48,6 @@ type Toleration struct {
 	Effect     Effect
 }
 
-func (o Toleration) tolerates(t Taint) bool {
-	switch {
-	case o.Effect != "" && o.Effect != t.Effect, o.Key != "" && o.Key != t.Key:
-		return false
-	case o.Exists:
-		return true
-	}
-	return o.Key != "" && o.Value == t.Value
-}
-
 // Node is a node. Its name and failure domain also count as labels, unless Labels has other values.
 type Node struct {
 	Name        string
@@ -65,6 +57,9 @@ type Node struct {
 	Allocatable Resources
 	Cordoned    bool
 	NotReady    bool
+	// Extended are the other allocatable resources by name, such as GPUs, huge pages and ephemeral
+	// storage. If it is nil, they are unknown and limit no pod.
+	Extended map[string]int64
 }
 
 // label returns the value of a label, and whether the node has it.
@@ -118,23 +113,15 @@ type Workload struct {
 	// Requests are the requests of one pod: of its containers, or of its init containers if they
 	// are higher, plus its overhead. Pods is ignored: it is 1.
 	Requests     Resources
+	Extended     map[string]int64 // its other requests by name; all are positive
 	NodeSelector map[string]string
+	NodeAffinity *corev1.NodeSelector // the required node affinity, or nil
 	Tolerations  []Toleration
 	Spread       []Spread
 	DaemonSet    bool // one pod on each node that accepts it, placed before all others
 	// Running is the number of replicas that are running, by node. They stay there. Replicas on
 	// unknown nodes are placed again.
 	Running map[string]int
-}
-
-// selects reports whether a node has the labels that a workload selects.
-func (w *Workload) selects(n *Node) bool {
-	for key, want := range w.NodeSelector {
-		if have, ok := n.label(key); !ok || have != want {
-			return false
-		}
-	}
-	return true
 }
 
 // untolerated counts the taints with one of the effects that a workload does not tolerate.

@@ -3,12 +3,13 @@ package placement
 import (
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // why says what prevents one more pod of a workload.
 func (s *state) why(i int) (Shortage, string) {
 	w := s.works[i]
-	var may, roomy int
+	var may, roomy, lackExtended int
 	var most Resources // the largest free amounts on nodes below their maximum number of pods
 	var cpuAt, memoryAt int32
 	s.open(i)
@@ -29,8 +30,10 @@ func (s *state) why(i int) (Shortage, string) {
 		if left := l.maxMemory - l.memory; left > most.Memory || most.Pods == 1 {
 			most.Memory, memoryAt = left, n
 		}
-		if l.holds(w.Requests) {
+		if s.holds(w, n) {
 			roomy++
+		} else if l.holds(w.Requests) {
+			lackExtended++
 		}
 	}
 	noCPU, noMemory := w.Requests.CPU > 0 && w.Requests.CPU > most.CPU, w.Requests.Memory > 0 && w.Requests.Memory > most.Memory
@@ -45,6 +48,8 @@ func (s *state) why(i int) (Shortage, string) {
 		return ShortNode, s.whyNowhere(w)
 	case roomy > 0:
 		return ShortSpread, fmt.Sprintf("%s left with room, but its topology spread allows none of them: %s", nodes(roomy), s.whySpread())
+	case lackExtended > 0:
+		return ShortExtended, "no node left has enough of " + strings.Join(sorted(w.Extended), " and ")
 	case most.Pods == 0:
 		return ShortPods, fmt.Sprintf("none of the %s it may be on may have more pods", nodes(may))
 	case noCPU && noMemory:

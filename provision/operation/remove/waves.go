@@ -10,6 +10,9 @@ func (r *removing) waves() [][]string {
 	if len(r.Names) < 2 {
 		return nil
 	}
+	if r.fits(r.Names) { // the usual case, for the cost of one placement
+		return [][]string{r.Names}
+	}
 	return waves(r.Names, r.fits)
 }
 
