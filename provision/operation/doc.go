@@ -1,3 +1,3 @@
-// Package operation defines what a command that changes a cluster consists of: what it has to do with,
-// and a pure function from what was observed to what is to be done next.
+// Package operation defines a command that changes a cluster: the hosts in its scope, and a pure function
+// from the observed state to the next changes.
 package operation

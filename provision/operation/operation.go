@@ -18,21 +18,21 @@ import (
 // It holds what the operator asked for, and no progress. Plan derives what is to be done from what
 // was observed, so a killed run continues when the same command is given again.
 type Operation interface {
-	// Scope returns what the operation has to do with. known is nil at first. After each observation
-	// Scope is called again with that, until it adds no host.
+	// Scope returns what to observe and which hosts may change. known is nil at first. Scope is called
+	// again with each observation, until it adds no host.
 	Scope(c *inventory.Cluster, known *observed.State) observed.Scope
 
-	// Plan returns what is to be done. It is pure: no I/O, no clock, no change to its input.
+	// Plan returns the wanted state. It is pure: no I/O, no clock, no change to its input.
 	Plan(in Input) (*Proposal, error)
 }
 
-// DrainOptions are the flags of every command that moves pods away.
+// DrainOptions are the flags of every command that evicts pods.
 type DrainOptions = removal.Drain
 
-// IfStuck is what becomes of a node that could not be drained.
+// IfStuck says what happens to a node that could not be drained.
 type IfStuck = removal.IfStuck
 
-// It stays cordoned, or takes pods again.
+// It stays cordoned, or becomes schedulable again.
 const (
 	LeftCordoned    = removal.LeftCordoned
 	LeftSchedulable = removal.LeftSchedulable
@@ -40,17 +40,17 @@ const (
 
 // Input is everything that a proposal is computed from.
 type Input struct {
-	Cluster  *inventory.Cluster // with the versions that the cluster has where the inventory writes none
+	Cluster  *inventory.Cluster // versions that the inventory does not set are those of the running cluster
 	Observed *observed.State
 	// Away are the hosts that could not be reached, and why.
 	Away map[string]error
 	// Desired renders what the inventory asks of the targets.
 	Desired desired.Renderer
-	// Removal has what the steps of a removal need when they are carried out.
+	// Removal has the connections and the clock that the steps of a removal use when they run.
 	Removal removal.Inputs
 }
 
-// Proposal is the wanted state of everything that an operation has to do with.
+// Proposal is the wanted state of everything in the scope of an operation.
 type Proposal struct {
 	Wanted resource.Set
 	// Problems are found before anything is changed. An error stops the run; Override names the flag
@@ -62,19 +62,18 @@ type Proposal struct {
 	Away map[string]error
 	// Leaving are the machines that leave the cluster.
 	Leaving []removal.Node
-	// Waves are the nodes in the parts in which they can be out of service at once; nil is all of them.
+	// Waves are the groups of nodes that can be out of service at the same time; nil means all at once.
 	Waves [][]string
-	// Goals are the nodes that are taken out of service, and how each is left if the run fails.
+	// Goals are the nodes that are taken out of service, with their rollback if the run fails.
 	Goals []removal.Leaving
 }
 
 // Add adds resources.
 func (p *Proposal) Add(rs ...resource.Resource) { p.Wanted = p.Wanted.With(rs...) }
 
-// After makes resources wait for others that they do not know of themselves. earlier has the ID of each that waits,
-// with what it waits for. What is changed in the turn of a unit that waits, waits as well: its turn would begin with
-// that, and hold up those that it waits for. No other change that an earlier one needs may wait for it: then
-// nothing could begin.
+// After adds dependencies between resources. earlier maps the ID of a resource to those that it waits for.
+// Files that are changed as part of a waiting unit's restart wait too: otherwise they would take the
+// unit's serial slot and block the units that it waits for. The caller must not create a cycle.
 func (p *Proposal) After(earlier map[plan.ID][]plan.ID) {
 	readers := map[plan.ID]int{}
 	for _, item := range p.Wanted.Items {
@@ -90,7 +89,7 @@ func (p *Proposal) After(earlier map[plan.ID][]plan.ID) {
 			}
 		}
 	}
-	p.Wanted.Items = slices.Clone(p.Wanted.Items) // other plans may have the same ones
+	p.Wanted.Items = slices.Clone(p.Wanted.Items) // the slice may be shared with other plans
 	for i, item := range p.Wanted.Items {
 		p.Wanted.Items[i].Needs = slices.Concat(item.Needs, waits[item.ID])
 	}

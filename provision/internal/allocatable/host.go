@@ -9,13 +9,12 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// coarse is what a machine's memory is rounded up to before a share of it is reserved:
-// what the kernel keeps for itself differs a little from one boot to the next, and no
-// kubelet is to be restarted for that.
+// coarse is the unit to which memory is rounded up before a share of it is reserved. The total differs
+// slightly between boots, and that must not restart the kubelet.
 const coarse = 256 * mib
 
-// OnHost is what a host's kubelet is to keep back by the inventory's model; false when
-// that has none. What the inventory says of the kubelet itself is laid over it.
+// OnHost returns the kubelet's reservation by the inventory's model, or false if there is no model.
+// Explicit kubelet settings in the inventory override it.
 func OnHost(c *inventory.Cluster, h inventory.Host, cores int, memory int64) (Kubelet, bool) {
 	if !c.Capacity.Reserves() {
 		return Kubelet{}, false
@@ -24,23 +23,23 @@ func OnHost(c *inventory.Cluster, h inventory.Host, cores int, memory int64) (Ku
 	n, err := Model(c.Capacity.Reservation).Of(Machine{
 		Cores: cores, Memory: (memory + coarse - 1) / coarse * coarse, MaxPods: h.Kubelet.MaxPods,
 	})
-	if err != nil { // the inventory was told to be wrong
+	if err != nil { // validation of the inventory reports it
 		return Kubelet{}, false
 	}
-	n.Reserved.Memory = (n.Reserved.Memory + mib - 1) / mib * mib // as people write it
+	n.Reserved.Memory = (n.Reserved.Memory + mib - 1) / mib * mib // whole MiB, for readability
 	k := n.Kubelet(Amounts{Quantity(system["cpu"]).MilliValue(), Quantity(system["memory"]).Value()})
-	k.SystemReserved = nil // it is the inventory's, as it is written
+	k.SystemReserved = nil // the inventory's value is used unchanged
 	return k, true
 }
 
-// Kept is what of a machine a host's kubelet keeps back for the system and Kubernetes,
-// by its configuration and, where that does not say, by the inventory's model.
+// Kept returns what a host's kubelet reserves for the system and Kubernetes: as configured, or else by the
+// inventory's model.
 func Kept(c *inventory.Cluster, h inventory.Host, cores int, memory int64) Amounts {
 	k, _ := OnHost(c, h, cores, memory)
 	var sum Amounts
 	for key, ours := range map[string]map[string]string{"kubeReserved": k.KubeReserved, "systemReserved": nil} {
 		config, written := h.Kubelet.Config[key].(map[string]any)
-		if _, given := h.Kubelet.Config[key]; given && !written { // null takes it away
+		if _, given := h.Kubelet.Config[key]; given && !written { // null removes the setting
 			continue
 		}
 		of := func(name string) *resource.Quantity {
@@ -57,13 +56,13 @@ func Kept(c *inventory.Cluster, h inventory.Host, cores int, memory int64) Amoun
 	return sum
 }
 
-// Quantity is an amount as a kubelet's configuration has it; none when there is none.
+// Quantity parses a quantity in a kubelet configuration. A missing or invalid one counts as none.
 func Quantity(v any) *resource.Quantity {
 	if v == nil {
 		return &resource.Quantity{}
 	}
 	q, err := resource.ParseQuantity(strings.TrimSpace(fmt.Sprint(v)))
-	if err != nil { // the kubelet will say so
+	if err != nil { // the kubelet reports invalid values
 		return &resource.Quantity{}
 	}
 	return &q

@@ -5,16 +5,16 @@ import (
 	"strconv"
 )
 
-// Kubelet is the part of a KubeletConfiguration that makes a Node's figures true.
+// Kubelet is the part of a KubeletConfiguration that enforces a Node's figures.
 type Kubelet struct {
 	SystemReserved map[string]string `json:"systemReserved,omitempty"`
 	KubeReserved   map[string]string `json:"kubeReserved,omitempty"`
 	EvictionHard   map[string]string `json:"evictionHard"`
 }
 
-// Kubelet keeps back for Kubernetes what the model reserves, less what is kept back
-// for the system already; that may be nil. The two together are never less than the
-// model's. Thresholds are given whole, for one alone would take the others away.
+// Kubelet returns the settings: kubeReserved is the model's reservation minus system, so that the sum is
+// never below the model's. All eviction thresholds are set, because setting one disables the defaults of
+// the others.
 func (n Node) Kubelet(system Amounts) Kubelet {
 	return Kubelet{
 		SystemReserved: quantities(system),
@@ -23,7 +23,7 @@ func (n Node) Kubelet(system Amounts) Kubelet {
 	}
 }
 
-// eviction are the kubelet's own thresholds, but for memory's.
+// eviction returns the kubelet's default thresholds, with the node's own for memory.
 func (n Node) eviction() map[string]string {
 	hard := map[string]string{
 		"nodefs.available":   "10%",
@@ -46,7 +46,7 @@ func quantities(a Amounts) map[string]string {
 	return q
 }
 
-// bytes is a quantity of Kubernetes, exact, in the largest unit that is whole.
+// bytes formats a Kubernetes quantity in the largest unit that is exact.
 func bytes(n int64) string {
 	units := []string{"", "Ki", "Mi", "Gi"}
 	i := 0

@@ -2,19 +2,19 @@ package allocatable
 
 import "fmt"
 
-// Model names a way to tell how much of a machine is reserved.
+// Model names a formula for how much of a machine is reserved.
 type Model string
 
-// The models. GDC is for machines of one's own, and the default.
+// The models. GDC is meant for on-premises machines and is the default.
 const (
 	GDC      Model = "gdc"
 	GKE      Model = "gke" // the most careful: "conservative"
 	EKS      Model = "eks"
 	AKS      Model = "aks"
-	Explicit Model = "explicit" // what is given, and nothing else
+	Explicit Model = "explicit" // exactly Machine.Reserved
 )
 
-// Models are all of them, the default first.
+// Models returns all models, the default first.
 func Models() []Model { return []Model{GDC, GKE, EKS, AKS, Explicit} }
 
 // Valid reports whether there is such a model; the empty one is the default.
@@ -23,7 +23,7 @@ func (m Model) Valid() bool {
 	return err == nil
 }
 
-// Source says whose figures a model's are, and what they are.
+// Source names the origin of a model and its formula.
 func (m Model) Source() string {
 	switch m {
 	case GDC, "":
@@ -40,37 +40,36 @@ func (m Model) Source() string {
 	return "the inventory"
 }
 
-// Machine is what the figures follow from.
+// Machine is the input of a model.
 type Machine struct {
 	Cores   int
 	Memory  int64 // bytes
 	MaxPods int
 	// Eviction is the memory below which the kubelet evicts pods; 0 is DefaultEviction.
 	Eviction int64
-	// Reserved is what Explicit keeps back.
+	// Reserved is the reservation of the model Explicit.
 	Reserved Amounts
 }
 
 // DefaultEviction is the kubelet's own threshold.
 const DefaultEviction = 100 * mib
 
-// Amounts are of CPU and memory.
+// Amounts are CPU and memory.
 type Amounts struct {
 	CPU    int64 `json:"cpu_milli"`
 	Memory int64 `json:"memory_bytes"`
 }
 
-// Node is what a machine comes to.
+// Node is the result of a model for one machine.
 type Node struct {
 	Model       Model
 	Reserved    Amounts // for the system and Kubernetes together
-	Eviction    int64   // bytes kept free besides
+	Eviction    int64   // bytes that hard eviction keeps free in addition
 	Allocatable Amounts
 	Pods        int
 }
 
-// Of is what a machine comes to by a model. A machine that is smaller than what is
-// to be reserved has nothing allocatable.
+// Of applies a model to a machine. A machine that is smaller than the reservation has nothing allocatable.
 func (m Model) Of(machine Machine) (Node, error) {
 	reserved, err := m.reserve(machine)
 	if err != nil {

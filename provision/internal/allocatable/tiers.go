@@ -5,8 +5,7 @@ const (
 	gib = 1 << 30
 )
 
-// googleCPU is in thousandths of a core, rounded up: what is reserved in full must
-// not be promised in part.
+// googleCPU returns millicores, rounded up so that allocatable CPU is never overstated.
 func googleCPU(cores int64) int64 {
 	// In hundred-thousandths of a core, per core of the tier.
 	sum := tiers(cores, []tier{{1, 6000}, {2, 1000}, {4, 500}}, 250)
@@ -33,7 +32,7 @@ func tiers(amount int64, of []tier, rest int64) (sum int64) {
 	return sum + max(0, amount-from)*rest
 }
 
-// azureCPU is a table; what lies between two of its rows is taken in proportion.
+// azureCPU interpolates linearly in the table of AKS.
 func azureCPU(cores int64) int64 {
 	table := []tier{{0, 0}, {1, 60}, {2, 100}, {4, 140}, {8, 180}, {16, 260}, {32, 420}, {64, 740}}
 	for i := 1; i < len(table); i++ {

@@ -8,8 +8,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// serviceCIDR: the network of services must hold the cluster's own, and what a
-// bitmap of it takes in etcd must stay small.
+// serviceCIDR checks that the service network holds the cluster's own services, and that its allocation
+// bitmap in etcd stays small.
 func serviceCIDR(c *inventory.Cluster) []Check {
 	bits := c.ServiceCIDR.Bits()
 	size := int64(1) << (32 - bits)
@@ -27,7 +27,7 @@ func serviceCIDR(c *inventory.Cluster) []Check {
 	return []Check{check.judged(Pass, "")}
 }
 
-// blocks is how many blocks of the pod network a host may come to need.
+// blocks returns how many address blocks a host needs at max_pods.
 func blocks(c *inventory.Cluster, h inventory.Host) int64 {
 	size := int64(1) << (32 - c.Calico.BlockSize)
 	return (int64(h.Kubelet.MaxPods) + size - 1) / size
@@ -40,7 +40,7 @@ func allBlocks(c *inventory.Cluster) (n int64) {
 	return n
 }
 
-// podBlocks: every host must find a block for each pod it may run.
+// podBlocks checks that the pod network has enough address blocks for all hosts at max_pods.
 func podBlocks(c *inventory.Cluster) []Check {
 	need, have := allBlocks(c), int64(1)<<(c.Calico.BlockSize-c.PodCIDR.Bits())
 	return []Check{Check{
@@ -51,10 +51,10 @@ func podBlocks(c *inventory.Cluster) []Check {
 		"neither pod_cidr nor block_size can be changed later")}
 }
 
-// maxBlocks is what Calico gives one host when nothing else is configured.
+// maxBlocks is Calico's default limit of address blocks per host.
 const maxBlocks = 20
 
-// podsPerHost: of the hosts, the one with the most pods is judged.
+// podsPerHost checks the host with the highest max_pods.
 func podsPerHost(c *inventory.Cluster) []Check {
 	var most inventory.Host
 	for _, h := range c.Hosts() {
@@ -64,7 +64,7 @@ func podsPerHost(c *inventory.Cluster) []Check {
 	}
 	blocks := cmp.Or(c.Calico.MaxBlocksPerHost, maxBlocks)
 	pods, addresses := int64(most.Kubelet.MaxPods), int64(blocks)<<(32-c.Calico.BlockSize)
-	over := int64(0) // of all hosts: one more of the kind is worse
+	over := int64(0) // summed over all hosts, so that each further such host counts as worse
 	for _, h := range c.Hosts() {
 		over += max(0, int64(h.Kubelet.MaxPods)-addresses)
 	}
@@ -85,7 +85,7 @@ func podsPerHost(c *inventory.Cluster) []Check {
 	}
 }
 
-// clusterSize: beyond these numbers Kubernetes itself is not tested.
+// clusterSize warns above the numbers of hosts and pods that Kubernetes is tested with.
 func clusterSize(c *inventory.Cluster) []Check {
 	hosts, pods := int64(len(c.Hosts())), int64(replicas(c))
 	return []Check{

@@ -58,7 +58,7 @@ func BenchmarkEachDomain(b *testing.B) {
 	best := time.Hour
 	for b.Loop() {
 		began := time.Now()
-		losses := placement.Place(in.nodes(open(in.Cluster), false), in.declared()).EachDomain()
+		losses := placement.Place(in.nodes(untainted(in.Cluster), false), in.declared()).EachDomain()
 		best = min(best, time.Since(began))
 		if len(losses) != 100 {
 			b.Fatal(len(losses))

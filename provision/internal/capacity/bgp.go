@@ -13,7 +13,7 @@ const (
 	meshFail = 100
 )
 
-// meshSize: in a mesh every host has a session with every other.
+// meshSize checks the size of the BGP mesh, in which every host has a session with every other.
 func meshSize(c *inventory.Cluster) []Check {
 	if c.Calico.Topology != inventory.TopologyMesh {
 		return nil
@@ -27,8 +27,8 @@ func meshSize(c *inventory.Cluster) []Check {
 	}.judged(grade(float64(n), warn-1, fail), `plan for calico { topology = "route_reflectors" }; drover never switches by itself`)}
 }
 
-// routeReflectors: hosts that speak with reflectors only are cut off with them.
-// down are failure domains that are lost.
+// routeReflectors checks that the route reflectors span failure domains: without any, hosts lose their
+// routes. down are the failure domains that are assumed to be lost.
 func routeReflectors(c *inventory.Cluster, down []string) []Check {
 	if c.Calico.Topology != inventory.TopologyRouteReflectors {
 		return nil
@@ -42,7 +42,7 @@ func routeReflectors(c *inventory.Cluster, down []string) []Check {
 			left++
 		}
 		domain := h.FailureDomain
-		if domain == "" { // it may be any: alone, until the inventory says
+		if domain == "" { // a host without a failure domain counts as its own
 			domain = "host " + h.Name
 		}
 		domains[domain] = true
@@ -63,7 +63,7 @@ func routeReflectors(c *inventory.Cluster, down []string) []Check {
 	return []Check{check.judged(status, "name route reflectors in two failure domains")}
 }
 
-// bigipSessions: a BIG-IP has one session with every host.
+// bigipSessions checks max_peers: a BIG-IP has one BGP session with every host.
 func bigipSessions(c *inventory.Cluster) []Check {
 	var checks []Check
 	n := int64(len(c.Hosts()))
@@ -81,7 +81,7 @@ func bigipSessions(c *inventory.Cluster) []Check {
 	return checks
 }
 
-// bigipRoutes: a BIG-IP learns every block, and the network of services.
+// bigipRoutes checks max_routes: a BIG-IP learns every address block and the service network.
 func bigipRoutes(c *inventory.Cluster) []Check {
 	var checks []Check
 	n := allBlocks(c) + 1

@@ -9,30 +9,30 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Check is one judgement. Its ID is API: scripts match on it, and waivers name it.
+// Check is the result of one check. Its ID is stable: scripts match on it, and waivers name it.
 type Check struct {
 	ID        string      `json:"id"`
 	Tier      int         `json:"tier"`
-	Subject   string      `json:"subject,omitempty"` // what of several was judged: a host, a BIG-IP
+	Subject   string      `json:"subject,omitempty"` // the host or BIG-IP that was checked, if any
 	Status    Status      `json:"status"`
 	Measured  string      `json:"measured"`
 	Threshold string      `json:"threshold"`
 	Formula   string      `json:"formula"`
-	Source    string      `json:"source"` // whose threshold it is
+	Source    string      `json:"source"` // origin of the threshold
 	Fix       string      `json:"fix,omitempty"`
 	Waived    *Waived     `json:"waived,omitempty"`
-	At        *diag.Range `json:"at,omitempty"` // where the inventory says what was judged
+	At        *diag.Range `json:"at,omitempty"` // position of the checked setting in the inventory
 
-	// weight is how bad it is, among checks of one ID: more is worse.
+	// weight compares results with the same ID: higher is worse.
 	weight float64
-	// slack is by how much more is not worse yet.
+	// slack is the increase of weight that does not count as worse.
 	slack float64
 }
 
 // Status is the outcome of a check.
 type Status string
 
-// FAIL keeps a cluster from being made or changed, WARN does not.
+// FAIL blocks the creation or change of a cluster, WARN does not.
 const (
 	Pass Status = "PASS"
 	Warn Status = "WARN"
@@ -51,7 +51,7 @@ func Worst(checks []Check) Status {
 	return worst
 }
 
-// Problems are the checks that did not pass: the numbers stay in the report.
+// Problems converts the checks that did not pass.
 func Problems(checks []Check) diag.Problems {
 	var ps diag.Problems
 	for _, c := range checks {
@@ -62,7 +62,7 @@ func Problems(checks []Check) diag.Problems {
 	return ps
 }
 
-// Problem is what is wrong by a check that did not pass.
+// Problem converts a check that did not pass.
 func (c Check) Problem() diag.Problem {
 	p := diag.Problem{
 		Code: c.ID, Host: c.Subject, At: c.At, Fix: c.Fix, Measured: c.Measured, Wanted: c.Threshold,
@@ -77,7 +77,7 @@ func (c Check) Problem() diag.Problem {
 	return p
 }
 
-// limits are where a check warns and FAILs: the inventory's figures, else drover's.
+// limits returns the WARN and FAIL thresholds of a check: the inventory's, or else the given defaults.
 func limits(c *inventory.Cluster, id string, warn, fail float64) (float64, float64) {
 	set := c.Capacity.Threshold(id)
 	if set.Warn != nil {
@@ -89,10 +89,10 @@ func limits(c *inventory.Cluster, id string, warn, fail float64) (float64, float
 	return warn, fail
 }
 
-// figure is a number as people write it.
+// figure formats a number for messages.
 func figure(f float64) string {
 	f = math.Round(f*100) / 100
-	if f == 0 { // nor is it -0
+	if f == 0 { // avoids "-0"
 		return "0"
 	}
 	return strconv.FormatFloat(f, 'f', -1, 64)
@@ -109,16 +109,14 @@ func grade[T int64 | float64](n, warn, fail T) Status {
 	return Pass
 }
 
-// fourFifths is where a limit comes into sight: above it there is little room
-// left to grow. The figure is drover's own.
+// fourFifths returns the warning threshold for a limit. The 80% are drover's own choice.
 func fourFifths(limit int64) int64 { return limit * 4 / 5 }
 
-// judged fills in what the reference says of a check, its status, and its fix,
-// which a check that passes has no need of.
+// judged completes a check with its rule from the reference, its status and, unless it passes, its fix.
 func (c Check) judged(s Status, fix string) Check {
 	rule := ruleOf(c.ID)
 	c.Status, c.Tier, c.Source = s, rule.Tier, rule.Source
-	if c.Formula == "" { // else it names what was put in
+	if c.Formula == "" { // otherwise the check has a more specific formula
 		c.Formula = rule.Formula
 	}
 	if s != Pass {

@@ -2,8 +2,7 @@ package capacity
 
 import "slices"
 
-// Worsened are the checks that do not pass after a change, and were not as bad before
-// it.
+// Worsened returns the checks that do not pass after a change and are worse than before it.
 func Worsened(before, after []Check) []Check {
 	was := map[string]Check{}
 	for _, c := range before {
@@ -16,7 +15,7 @@ func Worsened(before, after []Check) []Check {
 	})
 }
 
-// Is reports whether two are the same check of the same thing.
+// Is reports whether two checks have the same ID and subject.
 func (c Check) Is(o Check) bool { return c.key() == o.key() }
 
 func (c Check) key() string { return c.ID + "\x00" + c.Subject }

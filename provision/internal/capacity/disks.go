@@ -12,9 +12,9 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// filled are the directories that the kubelet watches, and at which shares of free
-// room and inodes it evicts pods unless it is configured otherwise.
-var filled = []struct {
+// watchedDirs are the directories that the kubelet watches, with its default eviction thresholds for free space
+// and inodes.
+var watchedDirs = []struct {
 	path, room, inodes string
 	roomAt, inodesAt   string
 }{
@@ -22,8 +22,8 @@ var filled = []struct {
 	{"/var/lib/containerd", "imagefs.available", "imagefs.inodesFree", "15%", "5%"},
 }
 
-// Beyond these shares that are free, others' tools warn; below the kubelet's own
-// threshold no pod stays.
+// The percentages of free space and inodes below which the checks warn. They fail below the kubelet's
+// eviction threshold.
 const (
 	roomWarn   = 40
 	inodesWarn = 15
@@ -37,11 +37,11 @@ func (f HostFacts) disk(path string) (Disk, bool) {
 	return f.Disks[i], true
 }
 
-// evictsAt is the kubelet's hard threshold of a signal, in what there is of it; 0 where it
-// evicts for none.
+// evictsAt returns the kubelet's hard eviction threshold for a signal as an absolute amount, given the
+// total. It is 0 if the signal is disabled.
 func evictsAt(h inventory.Host, signal, usual string, of int64) int64 {
 	text := usual
-	// Without the whole block, as with null in its place, the kubelet has its own.
+	// If evictionHard is missing or null, the kubelet uses its defaults.
 	if block, ok := h.Kubelet.Config["evictionHard"].(map[string]any); ok {
 		switch v, given := block[signal]; {
 		case given && v != nil:
@@ -52,13 +52,13 @@ func evictsAt(h inventory.Host, signal, usual string, of int64) int64 {
 	}
 	if percent, ok := strings.CutSuffix(text, "%"); ok {
 		p, err := strconv.ParseFloat(percent, 64)
-		if err != nil || p == 100 { // the kubelet takes that for none
+		if err != nil || p == 100 { // 100% disables the threshold
 			return 0
 		}
 		return int64(float64(of) * p / 100)
 	}
 	q, err := resource.ParseQuantity(text)
-	if err != nil { // the kubelet will say so
+	if err != nil { // the kubelet reports invalid values
 		return 0
 	}
 	return q.Value()
@@ -66,26 +66,25 @@ func evictsAt(h inventory.Host, signal, usual string, of int64) int64 {
 
 func percent(part, of int64) float64 { return 100 * float64(part) / float64(of) }
 
-// share judges what is free of something on the fuller of the file systems that the
-// kubelet watches.
-func (in Inputs) share(id string, warnAt float64, look func(d Disk) (free, all int64), signal func(i int) (name, usual string), show func(int64) string, fix string) []Check {
+// share checks the free space or inodes of the fullest file system that the kubelet watches.
+func (in Inputs) share(id string, warnAt float64, usage func(d Disk) (free, all int64), signal func(i int) (name, usual string), show func(int64) string, fix string) []Check {
 	set := in.Cluster.Capacity.Threshold(id)
 	return in.perHost(id, in.Cluster.Hosts(), func(h inventory.Host, f HostFacts) (verdict, bool) {
 		var worst []verdict
-		for i, at := range filled {
+		for i, at := range watchedDirs {
 			d, ok := f.disk(at.path)
-			free, all := look(d)
+			free, all := usage(d)
 			if !ok || all == 0 {
 				continue
 			}
 			name, usual := signal(i)
 			fail, warn := percent(evictsAt(h, name, usual, all), all), warnAt
-			whose := "where the kubelet evicts"
+			origin := "where the kubelet evicts"
 			if fail == 0 {
-				whose = "the kubelet evicts nothing for it"
+				origin = "the kubelet evicts nothing for it"
 			}
 			if set.Fail != nil {
-				fail, whose = *set.Fail, "set in the inventory"
+				fail, origin = *set.Fail, "set in the inventory"
 			}
 			if set.Warn != nil {
 				warn = *set.Warn
@@ -95,7 +94,7 @@ func (in Inputs) share(id string, warnAt float64, look func(d Disk) (free, all i
 			worst = append(worst, verdict{
 				status:    least(n, warn, fail),
 				measured:  fmt.Sprintf("%s%% free at %s (%s of %s)", figure(n), d.Mount, show(free), show(all)),
-				threshold: fmt.Sprintf("%s%%, FAIL below %s%% (%s)", figure(warn), figure(fail), whose),
+				threshold: fmt.Sprintf("%s%%, FAIL below %s%% (%s)", figure(warn), figure(fail), origin),
 				fix:       fmt.Sprintf(fix, d.Mount), near: n - fail,
 			})
 		}
@@ -116,18 +115,18 @@ func (in Inputs) share(id string, warnAt float64, look func(d Disk) (free, all i
 
 func nodeDisk(in Inputs) []Check {
 	return in.share("node-disk", roomWarn, func(d Disk) (int64, int64) { return d.Free, d.Size },
-		func(i int) (string, string) { return filled[i].room, filled[i].roomAt }, size,
+		func(i int) (string, string) { return watchedDirs[i].room, watchedDirs[i].roomAt }, size,
 		"make room there (`du -xh %s | sort -h`), or enlarge it: below the kubelet's threshold pods are evicted")
 }
 
 func nodeInodes(in Inputs) []Check {
 	return in.share("node-inodes", inodesWarn, func(d Disk) (int64, int64) { return d.InodesFree, d.Inodes },
-		func(i int) (string, string) { return filled[i].inodes, filled[i].inodesAt }, func(n int64) string { return fmt.Sprint(n) },
+		func(i int) (string, string) { return watchedDirs[i].inodes, watchedDirs[i].inodesAt }, func(n int64) string { return fmt.Sprint(n) },
 		"find what made so many files (`du -x --inodes %s | sort -n`), or make the file system anew with more inodes")
 }
 
-// etcdDisk: what others write to the device is in the way of every commit, and a
-// database needs room to be defragmented and restored beside itself.
+// etcdDisk checks that etcd has its own device, because other writes delay its commits, and enough space
+// for the copies that defragmentation and restore make.
 func etcdDisk(in Inputs) []Check {
 	const id, quotaArg = "etcd-disk", "quota-backend-bytes"
 	quota := int64(8 << 30)

@@ -1,9 +1,7 @@
-// Package capacity judges whether a cluster can hold what it is meant to hold,
-// before anything is touched. Tier 0 needs the inventory alone, tier 1 what the
-// hosts are and what runs, tier 2 what was measured on them.
+// Package capacity checks whether a cluster is large enough for its workloads, before anything is changed.
+// Tier 0 needs only the inventory, tier 1 also facts about the hosts and the running pods, and tier 2
+// measurements on the hosts.
 //
-// Each check is a function from typed input to Checks: what was measured, against
-// which threshold, by which formula, whose threshold that is, and what to do when
-// it is not met; Reference tells of all of them. Checks are pure; the package
-// imports nothing that could look or act.
+// Each check is a pure function that returns Checks: the measured value, the threshold with its formula
+// and origin, and a fix. Reference documents all of them. The package does no I/O.
 package capacity

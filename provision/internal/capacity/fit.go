@@ -7,50 +7,50 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// Fits is what kube-scheduler would find places for.
+// Fits holds the simulated placements of the declared workloads and of the running pods.
 type Fits struct {
 	Declared *Fit // nil when nothing is declared
 	Running  *Fit // nil when no cluster was asked
 }
 
-// Fit is what places some workloads find on the hosts that something is known of: on all
-// of them, and when failure domains are lost that may be.
+// Fit is the placement of workloads on the hosts with known facts: on all of them, and after the worst
+// tolerated loss of failure domains.
 type Fit struct {
 	All  placement.Result
 	Loss placement.Loss
-	More []int // of each of All's workloads alone, after all others
+	More []int // by workload of All: how many more of its pods would fit
 
 	whose  string
-	asks   []Amount // one pod of each of the workloads
-	unseen int      // hosts that it might be on and of which nothing is known
+	asks   []Amount // by workload: the requests of one pod
+	unseen int      // schedulable hosts without known facts
 }
 
-// LiveNode is what a cluster says of a node besides its size.
+// LiveNode holds the scheduling properties of an existing Node.
 type LiveNode struct {
 	Labels   map[string]string
 	Taints   []placement.Taint
 	Cordoned bool
-	Taken    placement.Resources // by what would be made again nowhere
+	Taken    placement.Resources // requests of pods that are not recreated elsewhere
 }
 
-// Place asks placement. It is asked once: of a large cluster it takes a while.
+// Place simulates the scheduler. That is slow for a large cluster, so callers reuse the result.
 func Place(in Inputs) Fits {
 	var out Fits
-	in = in.heard()
+	in = in.taintUnreachable()
 	tolerate := in.Cluster.Capacity.Tolerate
-	if hosts := open(in.Cluster); len(in.Cluster.Capacity.Workloads) > 0 && len(in.known(hosts)) > 0 {
+	if hosts := untainted(in.Cluster); len(in.Cluster.Capacity.Workloads) > 0 && len(in.known(hosts)) > 0 {
 		out.Declared = fitOf(in.nodes(hosts, false), in.declared(), declaredWorkloads, tolerate)
 		out.Declared.unseen = len(hosts) - len(in.known(hosts))
 	}
 	if hosts := in.Cluster.Hosts(); in.Running != nil {
 		out.Running = fitOf(in.nodes(hosts, true), in.Pods, runningPods, tolerate)
-		out.Running.unseen = len(open(in.Cluster)) - len(in.known(open(in.Cluster)))
+		out.Running.unseen = len(untainted(in.Cluster)) - len(in.known(untainted(in.Cluster)))
 	}
 	return out
 }
 
-// many is how many pods are placed anew, in all of the losses of one failure domain there
-// may be, before only those are tried that hold the most.
+// many limits the pods to place, summed over the losses of each failure domain. Above it, only the loss of
+// the largest domains is simulated.
 const many = 2_000_000
 
 func fitOf(nodes []placement.Node, workloads []placement.Workload, whose string, tolerate int) *Fit {
@@ -68,8 +68,8 @@ func fitOf(nodes []placement.Node, workloads []placement.Workload, whose string,
 	return f
 }
 
-// nodes are the hosts that something is known of, as placement has them: as they run, or
-// as the inventory has them, without the part of what runs on each.
+// nodes converts the hosts with known facts for package placement. With live they are as the cluster
+// reports them; otherwise as in the inventory, minus the requests of DaemonSets and static pods.
 func (in Inputs) nodes(hosts []inventory.Host, live bool) []placement.Node {
 	var out []placement.Node
 	for _, h := range in.known(hosts) {
@@ -79,7 +79,7 @@ func (in Inputs) nodes(hosts []inventory.Host, live bool) []placement.Node {
 		all, left := in.allocatable(h)
 		n := in.node(h, live)
 		n.Allocatable = placement.Resources{CPU: max(0, int64(left.CPU)), Memory: max(0, int64(left.Memory)), Pods: int64(h.Kubelet.MaxPods) - 1}
-		if live { // DaemonSets are placed there with all others
+		if live { // the DaemonSets are among the workloads to place
 			n.Allocatable = placement.Resources{CPU: max(0, int64(all.CPU)), Memory: max(0, int64(all.Memory)), Pods: int64(h.Kubelet.MaxPods)}
 			if at := in.Hosts[h.Name].Node; at != nil {
 				n.Allocatable.CPU -= at.Taken.CPU
@@ -101,7 +101,7 @@ func (in Inputs) declared() []placement.Workload {
 	return out
 }
 
-// outcome is what becomes of a workload; the zero value when there is no such.
+// outcome returns the result for a workload, or the zero value if it is unknown.
 func (f *Fit) outcome(name string) placement.Outcome {
 	if f == nil {
 		return placement.Outcome{}
@@ -113,8 +113,8 @@ func (f *Fit) outcome(name string) placement.Outcome {
 	return f.All.Workloads[i]
 }
 
-// short are the workloads of a result that lack something, and how many of their pods find
-// no place for it.
+// short counts the pods that are not placed because of one of the shortages, and returns the first such
+// workload.
 func short(r placement.Result, of ...placement.Shortage) (pods int, first placement.Outcome) {
 	for _, o := range r.Workloads {
 		if o.Missing == 0 || o.DaemonSet || !slices.Contains(of, o.Short) {

@@ -8,31 +8,32 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Growth is how many nodes can be added until something runs out that nodes use up.
+// Growth says how many nodes can be added until a limit is reached.
 type Growth struct {
-	Like   string  `json:"like"` // the host that they are like
+	Like   string  `json:"like"` // the host that the added nodes are copies of
 	Limits []Limit `json:"limits"`
-	First  []int   `json:"first"` // which of the limits are met first
+	First  []int   `json:"first"` // indexes of the limits that are reached first
 }
 
-// Limit is how many nodes a check bears.
+// Limit says how many more nodes one check allows.
 type Limit struct {
 	Check   string `json:"check"`
 	Subject string `json:"subject,omitempty"` // the BIG-IP
-	Nodes   int    `json:"nodes"`             // that can be added; with none to go, what it measures is now
-	// Never says that nodes do not use it up, as far as Kubernetes is tested.
+	Nodes   int    `json:"nodes"`             // how many can be added
+	// Never means that the limit is not reached at any size that Kubernetes is tested with.
 	Never bool `json:"never,omitempty"`
-	Over  bool `json:"over,omitempty"` // it has run out already
-	// What one more makes of it; what is now where nodes do not use it up.
+	Over  bool `json:"over,omitempty"` // the limit is already exceeded
+	// The result of the check with one node too many; the current result if the limit is never reached or
+	// already exceeded.
 	Status    Status `json:"status"`
 	Measured  string `json:"measured"`
 	Threshold string `json:"threshold"`
 }
 
-// bound is a check that nodes bring nearer to its threshold.
+// bound is a check that limits the number of nodes.
 type bound struct {
 	id   string
-	at   Status // from which on it has run out
+	at   Status // the status at which the limit counts as reached
 	make func(Inputs) []Check
 }
 
@@ -52,16 +53,16 @@ func bounds() []bound {
 	}
 }
 
-// Grow finds for each check of what nodes use up how many more of them it bears, by making
-// the check with them. They are like a kube-node that there is: like, or the first that any
-// pod may be on when that is "" or has gone. Without a kube-node there is no growth.
+// Grow finds how many more nodes each limiting check allows, by running it with added nodes. They are
+// copies of the kube-node like or, if there is no such node, of the first untainted one. It returns nil if
+// there is no kube-node.
 func Grow(in Inputs, like string) *Growth {
 	nodes := in.Cluster.KubeNodes
 	if _, known := in.Cluster.Host(like); !known {
 		like = ""
 	}
 	if like == "" && len(nodes) > 0 {
-		like = nodes[max(0, slices.IndexFunc(nodes, func(h inventory.Host) bool { return !closed(h) }))].Name
+		like = nodes[max(0, slices.IndexFunc(nodes, func(h inventory.Host) bool { return !isTainted(h) }))].Name
 	}
 	i := slices.IndexFunc(nodes, func(h inventory.Host) bool { return h.Name == like })
 	if i < 0 {
@@ -79,7 +80,7 @@ func Grow(in Inputs, like string) *Growth {
 	}
 	for _, b := range bounds() {
 		for _, now := range subjects(with(b, 0), b.at) {
-			// Of masters the one counts that is short first.
+			// Among the masters, the first to reach the limit counts.
 			at := func(n int) Check { return worstOf(with(b, n), now.Subject) }
 			out.Limits = append(out.Limits, limit(b, most, now.Subject, at))
 		}
@@ -99,8 +100,7 @@ func Grow(in Inputs, like string) *Growth {
 	return out
 }
 
-// subjects are the checks that are each a limit of their own: those of BIG-IPs, not those
-// of single masters.
+// subjects returns the checks that are separate limits: one per BIG-IP, but not one per master.
 func subjects(checks []Check, at Status) []Check {
 	if at == Warn && len(checks) > 0 {
 		return []Check{{ID: checks[0].ID}}
@@ -115,10 +115,11 @@ func worstOf(checks []Check, subject string) Check {
 	})
 }
 
-// limit searches for the most nodes that a check bears; each more makes it no better.
+// limit searches for the highest number of nodes that a check allows. It assumes that more nodes never
+// improve the result.
 func limit(b bound, most int, subject string, at func(n int) Check) Limit {
 	over := func(n int) bool { s := at(n).Status; return s == Fail || s == b.at }
-	good, bad := 0, 1 // of the nodes to add, a number that it bears and one that it does not
+	good, bad := 0, 1 // numbers of added nodes: one that is allowed and one that is not
 	if over(0) {
 		good, bad = -1, 0
 	}

@@ -9,27 +9,26 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// What has to find a place.
+// The two sets of pods that are placed, as messages name them.
 const (
 	declaredWorkloads = "declared workloads"
 	runningPods       = "running pods"
 )
 
-// asked is what is declared.
-func (in Inputs) asked() (a Amount) {
+// declaredRequests returns the total requests of the declared workloads.
+func (in Inputs) declaredRequests() (a Amount) {
 	for _, w := range in.Cluster.Capacity.Workloads {
 		a = a.plus(Amount{w.CPU, w.Memory}.times(w.Replicas))
 	}
 	return a
 }
 
-// headroom: what is left when the largest failure domains are lost that may be has to
-// hold what pods ask for: of what is declared in sum, for what sums rule out no placement
-// can mend; and by the places that the scheduler would find. Of what runs sums tell
-// little: it may be meant for hosts that others are kept off.
+// headroom checks that CPU and memory suffice after the worst tolerated loss of failure domains. Declared
+// workloads must fit both in sum and in the simulated placement. For running pods the sum says little,
+// because they may be meant for tainted hosts.
 func headroom(in Inputs, all Fits) []Check {
-	hosts := in.known(open(in.Cluster))
-	unseen := len(open(in.Cluster)) - len(hosts)
+	hosts := in.known(untainted(in.Cluster))
+	unseen := len(untainted(in.Cluster)) - len(hosts)
 	if len(hosts) == 0 && unseen > 0 || len(in.Cluster.Capacity.Workloads) == 0 && in.Running == nil {
 		return nil
 	}
@@ -52,7 +51,7 @@ func headroom(in Inputs, all Fits) []Check {
 			without = " without " + list(lost, "failure domain")
 		}
 		warn, _ := limits(in.Cluster, r.id, 80, 0)
-		declared, running := r.of(in.asked()), r.of(in.runningInOpen())
+		declared, running := r.of(in.declaredRequests()), r.of(in.runningOnUntainted())
 		need, by := declared, declaredWorkloads
 		if running > need || len(in.Cluster.Capacity.Workloads) == 0 {
 			need, by = running, runningPods
@@ -70,7 +69,7 @@ func headroom(in Inputs, all Fits) []Check {
 		if running > 0 && float64(running) > float64(left)*warn/100 {
 			status = worse(status, Warn)
 		}
-		s, text := all.without(r, len(open(in.Cluster)) == 0)
+		s, text := all.without(r, len(untainted(in.Cluster)) == 0)
 		check.Measured += text
 		if status = worse(status, s); status == Fail {
 			check.weight = max(0, float64(declared-left), all.Declared.unplaced(r)) + all.Running.unplaced(r)
@@ -84,7 +83,7 @@ func headroom(in Inputs, all Fits) []Check {
 	return []Check{one(cpuOf()), one(memoryOf())}
 }
 
-// headroomPods: max_pods bounds what runs as well; what is declared is workloadPods' matter.
+// headroomPods checks the running pods against max_pods. workloadPods does so for declared ones.
 func headroomPods(in Inputs, all Fits) []Check {
 	fit := all.Running
 	if fit == nil || fit.All.Wanted == 0 {
@@ -128,7 +127,7 @@ func cpuOf() resourceOf {
 	}
 }
 
-// memoryOf has some slack: two machines that are the same have a little more or less.
+// memoryOf has some slack, because identical machines report slightly different amounts of memory.
 func memoryOf() resourceOf {
 	return resourceOf{
 		id: "headroom-memory", short: placement.ShortMemory,
@@ -137,22 +136,22 @@ func memoryOf() resourceOf {
 	}
 }
 
-// runningInOpen is what is asked for by the pods that run where any may, or wait.
-func (in Inputs) runningInOpen() Amount {
+// runningOnUntainted returns the requests of pods that run on untainted hosts or are pending.
+func (in Inputs) runningOnUntainted() Amount {
 	if in.Running == nil {
 		return Amount{}
 	}
 	a := *in.Running
 	for _, h := range in.Cluster.Hosts() {
-		if closed(h) {
+		if isTainted(h) {
 			a = a.minus(in.RunningOn[h.Name])
 		}
 	}
 	return a
 }
 
-// without is what the loss of failure domains leaves too little of, CPU or memory, and
-// what to tell of it. Where no host is for any pod, none is kept off the others on purpose.
+// without grades and describes the shortage of CPU or memory after the loss of failure domains. none means
+// that no untainted host exists; pods without a node then do not count as pinned on purpose.
 func (f Fits) without(of resourceOf, none bool) (worst Status, text string) {
 	worst = Pass
 	for _, fit := range []*Fit{f.Declared, f.Running} {
@@ -172,7 +171,7 @@ func (f Fits) without(of resourceOf, none bool) (worst Status, text string) {
 		case pinned > 0 && none:
 			worst = Fail
 			text += fmt.Sprintf("; %d of %d %s find no place %s, as of %s: %s", pinned, r.Wanted, fit.pods(), where, bound.Workload, bound.Why)
-		case pinned > 0 && fit == f.Running: // it may be meant so: what is on one host's disk
+		case pinned > 0 && fit == f.Running: // may be intended, as for pods with local data
 			worst = worse(worst, Warn)
 			text += fmt.Sprintf("; %d of %d %s may be nowhere else %s, as of %s: %s", pinned, r.Wanted, fit.pods(), where, bound.Workload, bound.Why)
 		case r.Placed < r.Wanted && missing(r) == 0 && fit.scarcer() == of.id:
@@ -183,7 +182,7 @@ func (f Fits) without(of resourceOf, none bool) (worst Status, text string) {
 	return worst, text
 }
 
-// unplaced is what the pods ask for that find no place when failure domains are lost.
+// unplaced returns the requests of the pods that are not placed after the loss of failure domains.
 func (f *Fit) unplaced(r resourceOf) (sum float64) {
 	if f == nil {
 		return 0
@@ -210,7 +209,7 @@ func missing(r placement.Result) (n int) {
 	return n
 }
 
-// scarcer is the check of what there is less of when failure domains are lost.
+// scarcer returns the ID of the check for the resource that is scarcer after the loss of failure domains.
 func (f *Fit) scarcer() string {
 	free, all := f.Loss.Result.Free, f.Loss.Result.Allocatable
 	if all.CPU == 0 || all.Memory == 0 || float64(free.CPU)/float64(all.CPU) <= float64(free.Memory)/float64(all.Memory) {

@@ -7,35 +7,32 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// HostFacts is what tier 1 knows of a host. What is zero was not told, and is judged
-// by nothing.
+// HostFacts are the facts about a host that tier 1 uses. Zero values are unknown and are not checked.
 type HostFacts struct {
 	CPUs   int
 	Memory int64 // in bytes
-	// Surveyed says that what follows was looked at.
+	// Surveyed means that the following fields were collected.
 	Surveyed  bool
-	Swap      int64 // bytes that are on
+	Swap      int64 // bytes of enabled swap
 	MTU       int   // of the interface that has the host's address; 0: none has it
-	Conntrack int64 // entries that the kernel lets there be; 0: not told
+	Conntrack int64 // nf_conntrack_max; 0 if unknown
 	Disks     []Disk
-	// Allocatable is what the cluster says that pods may ask for there; nil where it
-	// does not know the host.
+	// Allocatable is what its Node reports, or nil if it has no Node.
 	Allocatable *Amount
-	// Node is what else the cluster says of it.
+	// Node has the other properties of its Node.
 	Node *LiveNode
-	// Reckoned is how Allocatable is told where a run changes it.
+	// Reckoned selects how the allocatable resources are computed if a run changes them.
 	Reckoned Reckoning
-	// Huge are the bytes of its memory that are huge pages, as the cluster says; its kubelet
-	// keeps them from pods besides all that it reserves.
+	// Huge is the memory in huge pages, in bytes. It is not allocatable, in addition to the reservations.
 	Huge int64
-	// Silent says that the cluster does not hear of its kubelet: no pod can be there.
+	// Silent means that its kubelet sends no heartbeats, so that no pod can be scheduled there.
 	Silent bool
 }
 
-// Reckoning is how it is told what of a host pods may ask for.
+// Reckoning selects how the allocatable resources of a host are computed.
 type Reckoning int
 
-// By what is known of it; by what its kubelet keeps back now; by what it is to keep back.
+// From the known facts; from the kubelet's current reservation; from the reservation in the inventory.
 const (
 	AsKnown Reckoning = iota
 	AsIs
@@ -49,27 +46,26 @@ type Disk struct {
 	Inodes, InodesFree  int64 // 0: it has no such limit
 }
 
-// Amount is what pods ask for, or may.
+// Amount is requested or allocatable CPU and memory.
 type Amount struct {
 	CPU    inventory.MilliCPU
 	Memory inventory.Bytes
 }
 
-// plenty is more than any cluster has, and can be added to: what is asked for is counted
-// up to it.
-const plenty = 1 << 61
+// maxAmount caps sums of requests to avoid an overflow. It is more than any cluster has.
+const maxAmount = 1 << 61
 
 func (a Amount) plus(b Amount) Amount {
-	return Amount{min(a.CPU+b.CPU, plenty), min(a.Memory+b.Memory, plenty)}
+	return Amount{min(a.CPU+b.CPU, maxAmount), min(a.Memory+b.Memory, maxAmount)}
 }
 
 func (a Amount) minus(b Amount) Amount { return Amount{a.CPU - b.CPU, a.Memory - b.Memory} }
 
-// times is n of it.
+// times multiplies an amount by n.
 func (a Amount) times(n int) Amount {
 	of := func(each int64) int64 {
-		if n > 0 && each > plenty/int64(n) {
-			return plenty
+		if n > 0 && each > maxAmount/int64(n) {
+			return maxAmount
 		}
 		return each * int64(n)
 	}
@@ -79,27 +75,26 @@ func (a Amount) times(n int) Amount {
 // holds reports whether b is no more than a.
 func (a Amount) holds(b Amount) bool { return a.CPU >= b.CPU && a.Memory >= b.Memory }
 
-// Inputs are what tier 1 judges: a cluster as it is to be, and what is known of its
-// hosts and of what runs there.
+// Inputs are the inputs of tier 1: the wanted cluster, facts about its hosts, and the running pods.
 type Inputs struct {
 	Cluster *inventory.Cluster
 	Hosts   map[string]HostFacts // by name; those that were not asked are missing
-	// Away are hosts that were asked in vain.
+	// Away are the unreachable hosts.
 	Away []string
-	// Lost are failure domains that are supposed to be lost.
+	// Lost are the failure domains that are assumed to be lost.
 	Lost []string
-	// Running is what the pods ask for that are not a DaemonSet's; nil where there is no
-	// cluster, or it could not be asked.
+	// Running is the sum of the requests of all pods, without DaemonSets. It is nil if there is no cluster
+	// or its API did not answer.
 	Running *Amount
-	// Pods are what runs, by who makes it, DaemonSets' pods among them.
+	// Pods are the running pods by controller, including DaemonSets.
 	Pods []placement.Workload
-	// RunningOn is what of it is asked for on each host; nil with Running.
+	// RunningOn is Running by host; nil if Running is nil.
 	RunningOn map[string]Amount
-	// HeldOn is what all pods on each host ask for; nil with Running.
+	// HeldOn has the requests of all pods by host, including DaemonSets; nil if Running is nil.
 	HeldOn map[string]Amount
 }
 
-// known are the hosts that something is known of.
+// known returns the hosts with known facts.
 func (in Inputs) known(hosts []inventory.Host) []inventory.Host {
 	var out []inventory.Host
 	for _, h := range hosts {
@@ -110,9 +105,9 @@ func (in Inputs) known(hosts []inventory.Host) []inventory.Host {
 	return out
 }
 
-// heard is the same without room on hosts that the cluster does not hear of. They are
-// members still, and it is known of them that they hold nothing.
-func (in Inputs) heard() Inputs {
+// taintUnreachable returns the inputs with a taint on the hosts that send no heartbeats. They remain members, but
+// have no room for pods.
+func (in Inputs) taintUnreachable() Inputs {
 	silent := func(h inventory.Host) bool { return in.Hosts[h.Name].Silent }
 	if !slices.ContainsFunc(in.Cluster.Hosts(), silent) {
 		return in
@@ -123,7 +118,7 @@ func (in Inputs) heard() Inputs {
 	return in
 }
 
-// taint keeps every pod off hosts, as Kubernetes does with those that it does not reach.
+// taint adds the taint that Kubernetes sets on unreachable nodes.
 func taint(c *inventory.Cluster, down func(inventory.Host) bool) {
 	for _, hosts := range []*[]inventory.Host{&c.KubeMasters, &c.KubeNodes} {
 		*hosts = slices.Clone(*hosts)

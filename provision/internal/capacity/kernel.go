@@ -6,7 +6,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// nodeSwap: what is swapped out of a pod that asked for memory is not what it asked for.
+// nodeSwap warns about swap, because memory that a pod requested may be swapped out.
 func nodeSwap(in Inputs) []Check {
 	return in.perHost("node-swap", in.Cluster.Hosts(), func(h inventory.Host, f HostFacts) (verdict, bool) {
 		measured := "no swap"
@@ -20,8 +20,8 @@ func nodeSwap(in Inputs) []Check {
 	})
 }
 
-// nodeMTU: without encapsulation pods have their host's MTU, and a packet that is too
-// large for another's is lost where ICMP is.
+// nodeMTU checks that all hosts have the same MTU. Without encapsulation, pods have the MTU of their host,
+// and oversized packets are silently lost where ICMP is blocked.
 func nodeMTU(in Inputs) []Check {
 	counts, usual := map[int]int{}, 0
 	for _, h := range in.Cluster.Hosts() {
@@ -41,13 +41,13 @@ func nodeMTU(in Inputs) []Check {
 	})
 }
 
-// What kube-proxy sets unless it is told otherwise.
+// The defaults of kube-proxy.
 const (
 	conntrackPerCore = 32_768
 	conntrackLeast   = 131_072
 )
 
-// nodeConntrack: kube-proxy sets the limit itself, unless it was told to leave it.
+// nodeConntrack checks the kernel's conntrack limit, if kube-proxy is configured not to set it.
 func nodeConntrack(in Inputs) []Check {
 	return in.perHost("node-conntrack", in.Cluster.Hosts(), func(_ inventory.Host, f HostFacts) (verdict, bool) {
 		want := max(conntrackLeast, conntrackPerCore*int64(f.CPUs))

@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// masterCount: etcd lives while more than half of its members do.
+// masterCount checks the number of masters: etcd needs a majority of its members.
 func masterCount(c *inventory.Cluster) []Check {
 	n := len(c.KubeMasters)
 	status, fix := Pass, ""
@@ -31,11 +31,10 @@ func masterCount(c *inventory.Cluster) []Check {
 	}.judged(status, fix)}
 }
 
-// quorumDomain: the masters of the failure domains that may be lost must be too
-// few to take the quorum with them.
+// quorumDomain checks that etcd keeps its quorum after the tolerated loss of failure domains.
 func quorumDomain(c *inventory.Cluster, down []string) []Check {
 	n := len(c.KubeMasters)
-	if n < 3 && len(down) == 0 { // no loss at all is survived; masterCount tells
+	if n < 3 && len(down) == 0 { // no loss is survived, which masterCount reports
 		return nil
 	}
 	domains := map[string]int{}
@@ -75,7 +74,7 @@ func quorumDomain(c *inventory.Cluster, down []string) []Check {
 	}
 	if lost > limit {
 		status := Fail
-		if c.Capacity.Tolerate == 0 && len(down) == 0 { // the operator says that none may be lost
+		if c.Capacity.Tolerate == 0 && len(down) == 0 { // the inventory does not require surviving a loss
 			status = Warn
 		}
 		return []Check{check.judged(status, "spread the masters over more failure domains")}
@@ -90,7 +89,7 @@ func quorumDomain(c *inventory.Cluster, down []string) []Check {
 	return []Check{check.judged(Pass, "")}
 }
 
-// rank puts those first that are lost in any case.
+// rank sorts the failure domains first that are assumed to be lost.
 func rank(down []string, domain string) int {
 	if slices.Contains(down, domain) {
 		return 0
@@ -98,8 +97,7 @@ func rank(down []string, domain string) int {
 	return 1
 }
 
-// failureDomains: what may be lost cannot be counted of nodes that do not say
-// where they are.
+// failureDomains warns about nodes without a failure domain, because losses cannot be computed for them.
 func failureDomains(c *inventory.Cluster) []Check {
 	if c.Capacity.Tolerate == 0 || len(c.KubeNodes) == 0 {
 		return nil
@@ -123,7 +121,7 @@ func failureDomains(c *inventory.Cluster) []Check {
 		"give every kube_node its failure_domain, or write capacity { tolerate = 0 }")}
 }
 
-// count is a number with its noun.
+// count formats a number with its noun.
 func count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

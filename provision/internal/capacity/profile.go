@@ -6,28 +6,28 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// What kubeadm lets no control plane start with less than.
+// The minimum that kubeadm requires for a control plane node.
 const (
 	floorCPU    = 2
 	floorMemory = 1700 << 20
 )
 
-// step is what masters have of a cluster of up to so many nodes. Sizes are decimal:
-// of a machine's 8 GB the kernel shows less than 8 GiB.
+// step is the size of masters for up to a number of nodes. Sizes are decimal, because the kernel reports
+// less than 8 GiB on a machine with 8 GB.
 type step struct {
 	nodes  int
 	cpus   int
 	memory int64
 }
 
-// profile is what masters are to have, by whose table.
+// profile is a table of recommended master sizes, with its source.
 type profile struct {
 	source string
-	steps  []step // the last one counts beyond its nodes as well
+	steps  []step // the last one also applies to larger clusters
 }
 
-// profiles: published tables differ several times over at the same size, so whose is
-// used is always told.
+// profiles returns the profiles by name. Published tables differ by large factors, so each result names
+// its source.
 func profiles() map[string]profile {
 	const gb = 1e9
 	return map[string]profile{
@@ -43,12 +43,11 @@ func profiles() map[string]profile {
 	}
 }
 
-// masterSize is what the profile has masters have after the change, and whose figure
-// that is.
+// masterSize returns the recommended size of masters for the cluster, and the source of that figure.
 func masterSize(c *inventory.Cluster) (step, string) {
 	name := c.Capacity.Profile
 	p, ok := profiles()[name]
-	if !ok { // it was told to be wrong
+	if !ok { // validation of the inventory reports it
 		name = "standard"
 		p = profiles()[name]
 	}
@@ -64,12 +63,12 @@ func masterSize(c *inventory.Cluster) (step, string) {
 }
 
 func masterCPU(in Inputs) []Check {
-	want, whose := masterSize(in.Cluster)
+	want, source := masterSize(in.Cluster)
 	warn, fail := limits(in.Cluster, "master-cpu", float64(want.cpus), floorCPU)
 	return in.perHost("master-cpu", in.Cluster.KubeMasters, func(_ inventory.Host, f HostFacts) (verdict, bool) {
 		return verdict{
 			status:   least(float64(f.CPUs), warn, fail),
-			measured: count(f.CPUs, "core"), threshold: fmt.Sprintf("%s cores (%s), FAIL below %s", figure(warn), whose, figure(fail)),
+			measured: count(f.CPUs, "core"), threshold: fmt.Sprintf("%s cores (%s), FAIL below %s", figure(warn), source, figure(fail)),
 			fix:  "give the master more cores, or choose another profile: capacity { profile = … }",
 			near: float64(f.CPUs),
 		}, f.CPUs > 0
@@ -77,21 +76,21 @@ func masterCPU(in Inputs) []Check {
 }
 
 func masterMemory(in Inputs) []Check {
-	want, whose := masterSize(in.Cluster)
+	want, source := masterSize(in.Cluster)
 	const mib = 1 << 20
 	warn, fail := limits(in.Cluster, "master-memory", float64(want.memory)/mib, floorMemory/mib)
 	return in.perHost("master-memory", in.Cluster.KubeMasters, func(_ inventory.Host, f HostFacts) (verdict, bool) {
 		return verdict{
 			status:   least(float64(f.Memory)/mib, warn, fail),
-			measured: size(f.Memory), threshold: fmt.Sprintf("%s (%s), FAIL below %s", size(int64(warn*mib)), whose, size(int64(fail*mib))),
+			measured: size(f.Memory), threshold: fmt.Sprintf("%s (%s), FAIL below %s", size(int64(warn*mib)), source, size(int64(fail*mib))),
 			fix:  "give the master more memory, or choose another profile: capacity { profile = … }",
 			near: float64(f.Memory),
 		}, f.Memory > 0
 	})
 }
 
-// nodePods: the kubelet and the runtime work for every pod. Only who has written how many there
-// may be means to have them: the default is the kubelet's own, on machines of all sizes.
+// nodePods checks max_pods against the cores, because each pod costs the kubelet and the runtime CPU. It
+// only checks an explicit max_pods: the kubelet's default is the same for machines of all sizes.
 func nodePods(in Inputs) []Check {
 	return in.perHost("node-pods", in.Cluster.Hosts(), func(h inventory.Host, f HostFacts) (verdict, bool) {
 		pods, most := int64(h.Kubelet.MaxPods), min(110, 10*int64(f.CPUs))

@@ -6,22 +6,21 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Rule is a check as the reference tells of it. What a check emits under an ID is
-// this rule applied: a test holds the two to each other.
+// Rule documents a check. A test verifies that rules and checks agree.
 type Rule struct {
 	ID        string `json:"id"`
 	Tier      int    `json:"tier"` // 0: the inventory alone; 1: facts of hosts, and the cluster's requests; 2: probes
 	Judges    string `json:"judges"`
 	Formula   string `json:"formula"`
 	Threshold string `json:"threshold"` // unless the inventory sets another
-	Source    string `json:"source"`    // whose threshold it is
+	Source    string `json:"source"`    // origin of the threshold
 	Example   string `json:"example"`
-	// What the inventory may set: which of warn and fail, and in what unit.
+	// The thresholds that the inventory may set (warn, fail), and their unit.
 	Settable []string `json:"settable,omitempty"`
 	Unit     string   `json:"unit,omitempty"`
 }
 
-// Reference is every check there is, in the order in which they are made.
+// Reference returns the rules of all checks, in the order in which they run.
 func Reference() []Rule {
 	rules := slices.Concat(tier0Rules(), tier1Rules(), tier2Rules())
 	for _, c := range inventory.CapacityChecks() {

@@ -9,49 +9,48 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// evictMemory is how much memory must be free for the kubelet not to evict, unless it
-// is configured otherwise.
+// evictMemory is the kubelet's default hard eviction threshold for memory.
 const evictMemory = "100Mi"
 
-// kept is what of a host its kubelet keeps from pods, eviction's threshold and huge pages
-// included.
+// kept returns the part of a host that is not allocatable: reservations, the eviction threshold and huge
+// pages.
 func (in Inputs) kept(h inventory.Host, f HostFacts) Amount {
 	k := allocatable.Kept(in.Cluster, h, f.CPUs, f.Memory)
 	return Amount{inventory.MilliCPU(k.CPU), inventory.Bytes(k.Memory + evictsAt(h, "memory.available", evictMemory, f.Memory) + f.Huge)}
 }
 
-// allocatable is what pods may ask for on a host, and left is that without what
-// DaemonSets ask for on every host.
+// allocatable returns the allocatable resources of a host, and what is left of them after DaemonSets and
+// static pods.
 func (in Inputs) allocatable(h inventory.Host) (all, left Amount) {
 	f := in.Hosts[h.Name]
 	machine := f.CPUs > 0 && f.Memory > 0
 	model := machine && (f.Reckoned == AsWritten || f.Reckoned == AsKnown && in.Cluster.Capacity.Reserves())
-	if f.Allocatable != nil && !model { // else it is what it will be
+	if f.Allocatable != nil && !model { // otherwise use the computed future value
 		all = *f.Allocatable
 	} else {
 		all = Amount{inventory.MilliCPU(1000 * f.CPUs), inventory.Bytes(f.Memory)}.minus(in.kept(h, f))
 	}
-	return all, all.minus(in.askedOfEach(h))
+	return all, all.minus(in.fixedRequests(h))
 }
 
 func (a Amount) String() string {
 	return fmt.Sprintf("%s CPU and %s", figure(float64(a.CPU)/1000), size(int64(a.Memory)))
 }
 
-// nodeAllocatable: a host that has no room for what runs on every host is none.
+// nodeAllocatable checks that each host has room for more than its DaemonSets and static pods.
 func nodeAllocatable(in Inputs) []Check {
 	return in.perHost("node-allocatable", in.Cluster.Hosts(), func(h inventory.Host, f HostFacts) (verdict, bool) {
 		all, left := in.allocatable(h)
 		v := verdict{
 			status:   Pass,
-			measured: fmt.Sprintf("%s allocatable", all), threshold: fmt.Sprintf("more than %s for DaemonSets", in.askedOfEach(h)),
+			measured: fmt.Sprintf("%s allocatable", all), threshold: fmt.Sprintf("more than %s for DaemonSets", in.fixedRequests(h)),
 			fix:  "reserve less, in kubelet { config = { … } } or capacity { reservation = … }, or give the host more",
 			near: float64(left.Memory),
 		}
 		if left.CPU <= 0 || left.Memory <= 0 {
 			v.status = Fail
 		}
-		// A kubelet that starts again lets no pod go on that it has no room for.
+		// A restarted kubelet rejects running pods that no longer fit.
 		if held := in.HeldOn[h.Name]; f.Reckoned != AsKnown && held != (Amount{}) && !all.holds(held) {
 			v.status, v.threshold = Fail, fmt.Sprintf("%s for the pods that run there", held)
 			v.near = float64(all.Memory - held.Memory)
@@ -60,16 +59,16 @@ func nodeAllocatable(in Inputs) []Check {
 	})
 }
 
-// open are the hosts that ordinary pods may run on.
-func open(c *inventory.Cluster) []inventory.Host {
-	return slices.DeleteFunc(c.Hosts(), closed)
+// untainted returns the hosts that accept pods without tolerations.
+func untainted(c *inventory.Cluster) []inventory.Host {
+	return slices.DeleteFunc(c.Hosts(), isTainted)
 }
 
-// workloadFits: a pod that no host can take is never placed, however many hosts there
-// are; and those that one takes find a place for each of them while all hosts are there.
+// workloadFits checks that some host is large enough for one pod of each workload, and that all replicas
+// fit while no host is lost.
 func workloadFits(in Inputs, all Fits) []Check {
-	hosts := in.known(open(in.Cluster))
-	unseen := len(open(in.Cluster)) - len(hosts)
+	hosts := in.known(untainted(in.Cluster))
+	unseen := len(untainted(in.Cluster)) - len(hosts)
 	if len(hosts) == 0 {
 		return nil
 	}
@@ -94,7 +93,7 @@ func workloadFits(in Inputs, all Fits) []Check {
 			Threshold: fmt.Sprintf("1 host, warning unless more than %s have one", count(in.Cluster.Capacity.Tolerate, "failure domain")),
 		}
 		status, found := Pass, all.Declared.outcome(w.Name)
-		if found.Short == placement.ShortPods { // max_pods is workload-pods' matter
+		if found.Short == placement.ShortPods { // workload-pods checks max_pods
 			found = placement.Outcome{}
 		}
 		check.weight = float64(found.Missing)
@@ -115,8 +114,8 @@ func workloadFits(in Inputs, all Fits) []Check {
 	return checks
 }
 
-// domainOf is a host's failure domain. One that does not say is alone in its own;
-// failureDomains warns of it.
+// domainOf returns the failure domain of a host. A host without one counts as its own, and failureDomains
+// warns about it.
 func domainOf(h inventory.Host) string {
 	if h.FailureDomain != "" {
 		return h.FailureDomain

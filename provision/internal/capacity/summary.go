@@ -7,8 +7,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Summary is what a cluster has and takes, in numbers. The JSON names are those of
-// `drover capacity -o json`; they change only together with its schema version.
+// Summary has the resources and the usage of a cluster. The JSON names are those of `drover capacity -o
+// json`; they change only together with its schema version.
 type Summary struct {
 	Masters  int      `json:"masters"`
 	Nodes    int      `json:"nodes"`
@@ -21,41 +21,40 @@ type Summary struct {
 	BigIPs    []Peering `json:"bigips"`
 
 	Pods     int  `json:"declared_pods"`
-	Declared Room `json:"declared"` // what they ask for
-	// Allocatable is what pods may ask for on the hosts looked at that take ordinary
-	// ones, without what DaemonSets ask for; none before tier 1.
+	Declared Room `json:"declared"` // requests of the declared workloads
+	// Allocatable is the sum over the untainted hosts with known facts, minus DaemonSets; nil below tier
+	// 1.
 	Allocatable *Room `json:"allocatable,omitempty"`
-	// Running is what pods ask for that are not a DaemonSet's; none where no cluster
-	// was asked.
+	// Running is the sum of the requests of all pods, without DaemonSets; nil if the API was not read.
 	Running *Room `json:"running,omitempty"`
 
-	// What finds a place of what is declared, and of what runs; none before tier 1.
+	// The placement of the declared workloads and of the running pods; nil below tier 1.
 	DeclaredFit *FitSummary `json:"declared_fit,omitempty"`
 	RunningFit  *FitSummary `json:"running_fit,omitempty"`
 }
 
-// FitSummary is what finds a place.
+// FitSummary summarizes a simulated placement.
 type FitSummary struct {
-	Pods   int  `json:"pods"`   // that ask for one, without DaemonSets'
-	Placed int  `json:"placed"` // of them, in whatever order they come
+	Pods   int  `json:"pods"`   // to place, without DaemonSets
+	Placed int  `json:"placed"` // how many fit in any order
 	Exact  bool `json:"exact"`  // the scheduler places no more
-	// Without are the failure domains whose loss leaves the least, Left what is placed
-	// then, and Tried whether the loss of all others that may be was tried.
+	// Without are the failure domains whose loss is worst, and Left the pods that are placed after it.
+	// Tried means that all tolerated losses were simulated.
 	Without []string `json:"without"`
 	Left    int      `json:"left"`
 	Tried   bool     `json:"tried"`
-	// Unseen are hosts of which nothing is known: nothing was placed there.
+	// Unseen counts the hosts without known facts. No pods were placed on them.
 	Unseen int `json:"unseen,omitempty"`
-	// Workloads are those declared; of what runs, those of which some pods find no place.
+	// Workloads are all declared workloads, or the running ones with pods that do not fit.
 	Workloads []WorkloadFit `json:"workloads"`
 }
 
-// WorkloadFit is what finds a place of one workload.
+// WorkloadFit is the placement of one workload.
 type WorkloadFit struct {
 	Name   string `json:"name"`
 	Pods   int    `json:"pods"`
 	Placed int    `json:"placed"` // in the worst order that was found
-	More   int    `json:"more"`   // for how many more of it alone there would be room
+	More   int    `json:"more"`   // how many more would fit if no other workload grows
 	Why    string `json:"why,omitempty"`
 }
 
@@ -75,29 +74,28 @@ func (f *Fit) summary(all bool) *FitSummary {
 	return s
 }
 
-// Domain is what fails as a whole.
+// Domain is a failure domain: hosts that may fail together.
 type Domain struct {
-	Name        string `json:"name"` // "" of hosts that do not say
+	Name        string `json:"name"` // empty for hosts without a failure domain
 	Masters     int    `json:"masters"`
 	Nodes       int    `json:"nodes"`
 	Allocatable *Room  `json:"allocatable,omitempty"`
-	// Running is what pods of these hosts ask for that are not a DaemonSet's; none
-	// where no cluster was asked.
+	// Running is the sum of the requests on these hosts, without DaemonSets; nil if the API was not read.
 	Running *Room `json:"running,omitempty"`
 }
 
-// Addresses are those of pods and services.
+// Addresses describes the pod and service networks.
 type Addresses struct {
 	PodCIDR     string `json:"pod_cidr"`
 	Pods        int64  `json:"pod_addresses"`
 	BlockSize   int    `json:"block_size"`
 	Blocks      int64  `json:"blocks"`
-	BlocksUsed  int64  `json:"blocks_needed"` // by all that hosts may run
+	BlocksUsed  int64  `json:"blocks_needed"` // with all hosts at max_pods
 	ServiceCIDR string `json:"service_cidr"`
 	Services    int64  `json:"service_addresses"`
 }
 
-// Peering is what a BIG-IP carries.
+// Peering counts the BGP sessions and routes of a BIG-IP.
 type Peering struct {
 	Name      string `json:"name"`
 	Sessions  int    `json:"sessions"`
@@ -110,12 +108,12 @@ type Peering struct {
 type Room struct {
 	CPU    inventory.MilliCPU `json:"cpu_milli"`
 	Memory inventory.Bytes    `json:"memory_bytes"`
-	Hosts  int                `json:"hosts,omitempty"` // that it is the sum of
+	Hosts  int                `json:"hosts,omitempty"` // number of hosts in the sum
 }
 
 func (a Amount) room(hosts int) *Room { return &Room{a.CPU, a.Memory, hosts} }
 
-// Summarize counts what there is.
+// Summarize computes the summary of a cluster.
 func Summarize(in Inputs, fits Fits) Summary {
 	c := in.Cluster
 	s := Summary{
@@ -133,16 +131,16 @@ func Summarize(in Inputs, fits Fits) Summary {
 	for _, f5 := range c.BigIPs {
 		s.BigIPs = append(s.BigIPs, Peering{f5.Name, len(c.Hosts()), f5.MaxPeers, allBlocks(c) + 1, f5.MaxRoutes})
 	}
-	s.Declared = *in.asked().room(0)
+	s.Declared = *in.declaredRequests().room(0)
 	if in.Running != nil {
 		s.Running = in.Running.room(0)
 	}
-	s.Domains, s.Allocatable = in.heard().domains()
+	s.Domains, s.Allocatable = in.taintUnreachable().domains()
 	s.DeclaredFit, s.RunningFit = fits.Declared.summary(true), fits.Running.summary(false)
 	return s
 }
 
-// domains are the failure domains, by name, and what there is of room in all of them.
+// domains returns the failure domains, sorted by name, and their total allocatable resources.
 func (in Inputs) domains() ([]Domain, *Room) {
 	by := map[string]*Domain{}
 	var sum Amount
@@ -158,7 +156,7 @@ func (in Inputs) domains() ([]Domain, *Room) {
 		} else {
 			d.Nodes++
 		}
-		if closed(h) || len(in.known([]inventory.Host{h})) == 0 {
+		if isTainted(h) || len(in.known([]inventory.Host{h})) == 0 {
 			continue
 		}
 		_, left := in.allocatable(h)

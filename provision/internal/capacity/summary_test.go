@@ -46,10 +46,10 @@ func TestSilentHostHasNoRoom(t *testing.T) {
 func TestTooMuchIsAsked(t *testing.T) {
 	in := roomy(abc(), 3, declares(web(1_000_000, 64_000, 16<<40), inventory.Workload{Name: "db", Replicas: 1_000_000, CPU: 1, Memory: 16 << 40}))
 	in.Running, in.Pods = &Amount{1, 10 << 50}, nil
-	if s := Summarize(in, Fits{}); s.Declared.CPU != 64_001*1_000_000 || s.Declared.Memory != plenty {
+	if s := Summarize(in, Fits{}); s.Declared.CPU != 64_001*1_000_000 || s.Declared.Memory != maxAmount {
 		t.Errorf("%+v", s.Declared)
 	}
-	if s := Summarize(WhatIf{Grow: 5000}.Suppose(in), Fits{}); s.Declared.CPU != 64_001*5_000_000_000 || s.Declared.Memory != plenty || s.Running.Memory != plenty {
+	if s := Summarize(WhatIf{Grow: 5000}.Suppose(in), Fits{}); s.Declared.CPU != 64_001*5_000_000_000 || s.Declared.Memory != maxAmount || s.Running.Memory != maxAmount {
 		t.Errorf("grown %+v; %+v run", s.Declared, s.Running)
 	}
 	for _, c := range headroom(in, Fits{}) {

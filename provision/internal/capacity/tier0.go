@@ -6,7 +6,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Tier0 is every check that the inventory alone can answer, in a fixed order.
+// Tier0 runs the checks that need only the inventory, in a fixed order.
 func Tier0(c *inventory.Cluster) []Check { return Tier0Of(Inputs{Cluster: c}) }
 
 // Tier0Of is Tier0 when some failure domains are lost.

@@ -9,12 +9,12 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// Tier1 is every check that takes what the hosts are, and what runs, in a fixed order.
+// Tier1 runs the checks that need host facts and running pods, in a fixed order.
 func Tier1(in Inputs) []Check { return Tier1Of(in, Place(in)) }
 
-// Tier1Of is Tier1 for whoever has asked already what fits.
+// Tier1Of is Tier1 with placements that are already computed.
 func Tier1Of(in Inputs, fits Fits) []Check {
-	in = in.heard()
+	in = in.taintUnreachable()
 	return slices.Concat(
 		factsMissing(in),
 		masterCPU(in),
@@ -33,7 +33,7 @@ func Tier1Of(in Inputs, fits Fits) []Check {
 	)
 }
 
-// factsMissing: "could not look" is no PASS.
+// factsMissing warns about unreachable hosts, so that unchecked hosts do not count as passed.
 func factsMissing(in Inputs) []Check {
 	if len(in.Away) == 0 {
 		return nil
@@ -45,20 +45,18 @@ func factsMissing(in Inputs) []Check {
 	}.judged(Warn, "make them reachable; until then nothing is known of what they can hold")}
 }
 
-// verdict is what a check makes of one host.
+// verdict is the result of a check for one host.
 type verdict struct {
 	status              Status
 	measured, threshold string
 	fix                 string
-	// near is how far from its threshold the host is: of those that pass, the one with
-	// the least is told of.
+	// near is the distance from the threshold. Of the hosts that pass, the closest is reported.
 	near float64
 	at   *diag.Range
 }
 
-// perHost judges hosts one by one. Each that does not pass is a check of its own; all
-// others are one, which tells of the one that came nearest. judge says false where
-// nothing is known.
+// perHost checks each host. It returns one Check per host that does not pass, and one for all others,
+// which shows the host closest to the threshold. judge returns false if the facts are unknown.
 func (in Inputs) perHost(id string, hosts []inventory.Host, judge func(inventory.Host, HostFacts) (verdict, bool)) []Check {
 	var bad []Check
 	var nearest verdict
@@ -94,7 +92,7 @@ func (in Inputs) perHost(id string, hosts []inventory.Host, judge func(inventory
 	return append(bad, Check{ID: id, At: nearest.at, Measured: measured, Threshold: nearest.threshold}.judged(Pass, ""))
 }
 
-// least grades what must not fall below.
+// least grades a value against lower limits.
 func least[T int64 | float64](n, warn, fail T) Status {
 	switch {
 	case n < fail:
@@ -108,7 +106,7 @@ func least[T int64 | float64](n, warn, fail T) Status {
 // some names the first few of many.
 func some(names []string) string { return listing.Short(names, 5) }
 
-// size is a size in bytes as people say it.
+// size formats bytes with a binary unit.
 func size(n int64) string {
 	if n == 0 {
 		return "0"

@@ -8,29 +8,28 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Measured is what was measured on a host. What is zero was not.
+// Measured holds the measurements of a host. Zero values were not measured.
 type Measured struct {
-	// Fsync is how long 99 of 100 writes to the disk of etcd's data took at most.
+	// Fsync is the 99th percentile of the write latency of etcd's disk.
 	Fsync  time.Duration
 	Writes int
-	// RTT is how long 99 of 100 packets to the farthest other master took at most, and
-	// Peer which that is; Lost those of all packets that were not answered.
+	// RTT is the 99th percentile of the round-trip time to Peer, the farthest other master. Lost counts
+	// the unanswered packets to all masters.
 	RTT        time.Duration
 	Peer       string
 	Sent, Lost int
-	// NoFsync and NoRTT are why that was not measured which was to be; Silent are the
-	// masters that answered no packet.
+	// NoFsync and NoRTT say why a measurement failed. Silent are the masters that answered no packet.
 	NoFsync, NoRTT string
 	Silent         []string
 
 	ClockSeen   bool
-	ClockOffset time.Duration // from the clock here
-	ClockError  time.Duration // within which the offset is
+	ClockOffset time.Duration // from the local clock
+	ClockError  time.Duration // uncertainty of the offset
 	StealSeen   bool
 	Steal       float64 // percent
 }
 
-// Tier2 is every check that takes measurements, in a fixed order.
+// Tier2 runs the checks that need measurements, in a fixed order.
 func Tier2(c *inventory.Cluster, measured map[string]Measured) []Check {
 	in := Inputs{Cluster: c, Hosts: map[string]HostFacts{}}
 	for name := range measured {
@@ -51,7 +50,7 @@ type judge = func(inventory.Host, Measured) (verdict, bool)
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// from grades what must not come up to a number.
+// from grades a value that must stay below the thresholds.
 func from(n, warn, fail float64) Status {
 	switch {
 	case n >= fail:
@@ -62,14 +61,14 @@ func from(n, warn, fail float64) Status {
 	return Pass
 }
 
-// unmeasured is what is told when the measurement failed: it passes no more than it fails.
+// unmeasured turns the result into a warning that the measurement failed.
 func (v verdict) unmeasured(why string) verdict {
 	v.status, v.measured = Warn, "not measured: "+why
 	v.fix = "see why it could not be measured, then judge again"
 	return v
 }
 
-// etcdFsync: each commit waits for the disks of more than half of the masters.
+// etcdFsync checks the write latency: each etcd commit waits for the disks of a majority of the masters.
 func etcdFsync(c *inventory.Cluster) judge {
 	warn, fail := limits(c, "etcd-fsync", 10, 20)
 	return func(_ inventory.Host, m Measured) (verdict, bool) {
@@ -87,7 +86,7 @@ func etcdFsync(c *inventory.Cluster) judge {
 	}
 }
 
-// masterRTT: each commit takes a way there and back, and an election several.
+// masterRTT checks the latency between masters: an etcd commit takes one round trip, an election several.
 func masterRTT(c *inventory.Cluster) judge {
 	warn, fail := limits(c, "master-rtt", 10, 50)
 	return func(_ inventory.Host, m Measured) (verdict, bool) {
@@ -116,7 +115,7 @@ func masterRTT(c *inventory.Cluster) judge {
 	}
 }
 
-// hostClock judges what is certain of the offset.
+// hostClock checks the clock offset, minus its uncertainty.
 func hostClock(c *inventory.Cluster) judge {
 	warn, _ := limits(c, "host-clock", 1, 0)
 	return func(_ inventory.Host, m Measured) (verdict, bool) {
@@ -131,7 +130,7 @@ func hostClock(c *inventory.Cluster) judge {
 	}
 }
 
-// hostSteal: a hypervisor that gives away a machine's processors.
+// hostSteal checks the CPU time that the hypervisor gives to other machines.
 func hostSteal(c *inventory.Cluster) judge {
 	warn, _ := limits(c, "host-steal", 5, 0)
 	return func(_ inventory.Host, m Measured) (verdict, bool) {

@@ -10,22 +10,21 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Waived is why what a check found is borne, and until when.
+// Waived has the reason for accepting a finding, and the expiry date.
 type Waived struct {
 	Reason string `json:"reason"`
 	Until  string `json:"until"` // the last day
 }
 
-// The codes of what is wrong with a waiver.
+// The codes of problems with waivers.
 const (
 	CodeExpired = "capacity-waiver-expired"
 	CodeIdle    = "capacity-waiver-idle"
 )
 
-// Waive marks the checks that the inventory bears: what they found stays as it is, and
-// stops nothing. It warns of waivers that have expired, and of those that are of
-// nothing that was found: judged says whether a check was made on all that it is
-// about, for else it may have found nothing because nobody looked.
+// Waive marks the checks that the inventory waives: they keep their status but block nothing. It warns
+// about expired and unused waivers. judged reports whether a check ran on all of its subjects; only then
+// can its waiver count as unused.
 func Waive(checks []Check, c *inventory.Cluster, now time.Time, judged func(id string) bool) ([]Check, diag.Problems) {
 	checks = slices.Clone(checks)
 	var notes diag.Problems
@@ -59,26 +58,26 @@ func Waive(checks []Check, c *inventory.Cluster, now time.Time, judged func(id s
 		case !found && whole != Pass:
 			notes = append(notes, diag.Problem{
 				Code: CodeIdle, At: w.Where.At("hosts").Ptr(), Severity: diag.Warning,
-				Summary: fmt.Sprintf("%s is waived, but it is about no single host, and still a %s", idle(w), whole), Fix: "leave out hosts",
+				Summary: fmt.Sprintf("%s is waived, but it is about no single host, and still a %s", waiverName(w), whole), Fix: "leave out hosts",
 			})
 		case !found && judged(w.Check):
 			notes = append(notes, diag.Problem{
 				Code: CodeIdle, At: at, Severity: diag.Warning,
-				Summary: fmt.Sprintf("%s is waived, but it neither FAILs nor warns", idle(w)), Fix: "remove it",
+				Summary: fmt.Sprintf("%s is waived, but it neither FAILs nor warns", waiverName(w)), Fix: "remove it",
 			})
 		}
 	}
 	return checks, notes
 }
 
-func idle(w inventory.Waiver) string {
+func waiverName(w inventory.Waiver) string {
 	if len(w.Hosts) == 0 {
 		return w.Check
 	}
 	return w.Check + " of " + strings.Join(w.Hosts, ", ")
 }
 
-// UpToTier is the checks that tiers up to one make.
+// UpToTier returns a function that reports whether a check belongs to this tier or a lower one.
 func UpToTier(tier int) func(id string) bool {
 	return func(id string) bool { return ruleOf(id).Tier <= tier }
 }

@@ -11,23 +11,23 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// WhatIf is what is supposed of a cluster before it is judged. The zero value supposes
-// nothing.
+// WhatIf holds hypothetical changes that are applied to a cluster before it is checked. The zero value
+// changes nothing.
 type WhatIf struct {
-	AddNodes  int    // so many more kube-nodes
-	Like      string // that are what this host is
+	AddNodes  int    // number of kube-nodes to add
+	Like      string // the host that they are copies of
 	Remove    []string
 	Lose      []string // failure domains whose hosts are down
 	Workloads []inventory.Workload
-	Grow      float64 // by which replicas, of what is declared and what runs, are multiplied; 0: they are not
+	Grow      float64 // factor for declared and running replicas; 0 leaves them unchanged
 }
 
-// Nothing reports whether nothing is supposed.
+// Nothing reports whether there are no changes.
 func (w WhatIf) Nothing() bool {
 	return w.AddNodes == 0 && len(w.Remove) == 0 && len(w.Lose) == 0 && len(w.Workloads) == 0 && w.Grow == 0
 }
 
-// Refused is why what is supposed cannot be of a cluster; nil when it can.
+// Refused returns an error if the changes are invalid for the cluster.
 func (w WhatIf) Refused(c *inventory.Cluster) error {
 	hosts, domains := map[string]inventory.Host{}, map[string]bool{}
 	for _, h := range c.Hosts() {
@@ -66,7 +66,7 @@ func (w WhatIf) Refused(c *inventory.Cluster) error {
 	return nil
 }
 
-// Suppose is the same with what is supposed. Nothing that it was given changes.
+// Suppose returns a copy of the inputs with the changes applied.
 func (w WhatIf) Suppose(in Inputs) Inputs {
 	c := *in.Cluster
 	in.Cluster, in.Hosts = &c, maps.Clone(in.Hosts)
@@ -81,7 +81,7 @@ func (w WhatIf) Suppose(in Inputs) Inputs {
 		}
 	}
 	w.lose(&in)
-	if len(w.Remove)+len(w.Lose) > 0 { // where their pods will be nobody knows yet
+	if len(w.Remove)+len(w.Lose) > 0 { // the new nodes of their pods are unknown
 		in.RunningOn = nil
 	}
 	return in
@@ -102,7 +102,7 @@ func (w WhatIf) grow(in *Inputs) {
 		in.Pods[i].Running = atMost(in.Pods[i].Running, in.Pods[i].Replicas)
 	}
 	more := func(a Amount) Amount {
-		return Amount{inventory.MilliCPU(min(math.Ceil(float64(a.CPU)*w.Grow), plenty)), inventory.Bytes(min(math.Ceil(float64(a.Memory)*w.Grow), plenty))}
+		return Amount{inventory.MilliCPU(min(math.Ceil(float64(a.CPU)*w.Grow), maxAmount)), inventory.Bytes(min(math.Ceil(float64(a.Memory)*w.Grow), maxAmount))}
 	}
 	if in.Running != nil {
 		all := more(*in.Running)
@@ -114,7 +114,7 @@ func (w WhatIf) grow(in *Inputs) {
 	}
 }
 
-// atMost is what runs of a workload that has shrunk.
+// atMost reduces the running pods, by node, to a total of replicas.
 func atMost(running map[string]int, replicas int) map[string]int {
 	out := map[string]int{}
 	for _, node := range slices.Sorted(maps.Keys(running)) {
@@ -125,7 +125,7 @@ func atMost(running map[string]int, replicas int) map[string]int {
 	return out
 }
 
-// load has workloads declared, in the place of those of the same name.
+// load declares the additional workloads, replacing those with the same name.
 func (w WhatIf) load(c *inventory.Cluster) {
 	for _, load := range w.Workloads {
 		load.Where = c.Capacity.Where
@@ -148,8 +148,8 @@ func (w WhatIf) remove(in *Inputs) {
 	in.Away = slices.DeleteFunc(slices.Clone(in.Away), gone)
 }
 
-// added are the nodes that come: what the host is that they are like, but each in the
-// failure domain that has the fewest nodes by then.
+// added returns the new nodes: copies of the host Like, each in the failure domain that has the fewest
+// nodes so far.
 func (w WhatIf) added(c *inventory.Cluster) []inventory.Host {
 	like, known := c.Host(w.Like)
 	if w.AddNodes == 0 || !known || like.Role == inventory.RoleMaster {
@@ -160,7 +160,7 @@ func (w WhatIf) added(c *inventory.Cluster) []inventory.Host {
 		if h.FailureDomain == "" || slices.Contains(w.Lose, h.FailureDomain) {
 			continue
 		}
-		nodes[h.FailureDomain] += 0 // also when the only one goes
+		nodes[h.FailureDomain] += 0 // keep the domain even if its only node is removed
 		if !slices.Contains(w.Remove, h.Name) {
 			nodes[h.FailureDomain]++
 		}
@@ -184,8 +184,8 @@ func (w WhatIf) added(c *inventory.Cluster) []inventory.Host {
 	return out
 }
 
-// lose has hosts be down: they are members still, and hold their addresses and sessions,
-// but no pod can be there; and what is lost is part of what may be.
+// lose marks the hosts of the lost domains as down. They keep their addresses and BGP sessions but accept
+// no pods. These domains count against the tolerated losses.
 func (w WhatIf) lose(in *Inputs) {
 	if len(w.Lose) == 0 {
 		return
@@ -202,7 +202,7 @@ func (w WhatIf) lose(in *Inputs) {
 	taint(c, down)
 }
 
-// Supposed tells what is supposed of a cluster, a sentence each.
+// Supposed describes the changes, one sentence each.
 func (w WhatIf) Supposed(c *inventory.Cluster) []string {
 	var out []string
 	if w.Grow != 0 {

@@ -16,10 +16,10 @@ func replicas(c *inventory.Cluster) (n int) {
 	return n
 }
 
-// pods is how many pods need an address: what is declared, and CoreDNS.
+// pods returns how many pods need an address: the declared ones and CoreDNS.
 func pods(c *inventory.Cluster) int64 { return int64(replicas(c) + c.CoreDNS.Replicas) }
 
-// workloadAddresses: the pod network must hold every declared pod at once.
+// workloadAddresses checks that the pod network has an address for every declared pod.
 func workloadAddresses(c *inventory.Cluster) []Check {
 	if len(c.Capacity.Workloads) == 0 {
 		return nil
@@ -32,15 +32,15 @@ func workloadAddresses(c *inventory.Cluster) []Check {
 	}.judged(grade(need, fourFifths(have), have), "use a larger pod_cidr before the cluster is made, or declare fewer replicas")}
 }
 
-// workloadPods: the nodes that are left when the largest failure domains are
-// lost must take every declared pod.
+// workloadPods checks that max_pods of the remaining nodes suffices for all declared pods after the loss
+// of the largest failure domains.
 func workloadPods(c *inventory.Cluster) []Check {
 	if len(c.Capacity.Workloads) == 0 {
 		return nil
 	}
 	room := map[string]int64{} // of a failure domain, in pods
 	for _, h := range c.Hosts() {
-		if closed(h) {
+		if isTainted(h) {
 			continue
 		}
 		room[domainOf(h)] += int64(h.Kubelet.MaxPods) - 1 // calico-node takes one everywhere
@@ -65,7 +65,7 @@ func workloadPods(c *inventory.Cluster) []Check {
 	}.judged(grade(need, fourFifths(left), left), "add nodes in other failure domains, or declare fewer replicas")}
 }
 
-// closed says whether ordinary pods are kept off a host.
-func closed(h inventory.Host) bool {
+// isTainted reports whether a host has a taint that rejects pods without tolerations.
+func isTainted(h inventory.Host) bool {
 	return slices.ContainsFunc(h.Taints, func(t inventory.Taint) bool { return t.Effect != "PreferNoSchedule" })
 }

@@ -14,25 +14,25 @@ import (
 	"github.com/droverctl/drover/provision/internal/trust"
 )
 
-// Phase is how far a cluster is.
+// Phase says how far the bootstrap of a cluster has come.
 type Phase string
 
-// The standings.
+// The phases.
 const (
-	New       Phase = "new"       // nothing of it is there
-	Beginning Phase = "beginning" // an earlier run began it and did not get to the end
+	New       Phase = "new"       // the bootstrap has not started
+	Beginning Phase = "beginning" // an earlier run started the bootstrap and did not finish it
 	Existing  Phase = "existing"
 )
 
-// Result is what the hosts are.
+// Result describes the cluster that the hosts belong to.
 type Result struct {
 	Phase Phase
 	// CAHolder is a master that holds the whole trust bundle; empty for New.
 	CAHolder string
 }
 
-// Scope is what has to be looked at on every host. Who holds the fleet's lock comes
-// along: it tells whether anybody can have changed something since.
+// Scope returns what to probe on every host. It includes the lock, which shows whether another run may
+// have changed something since.
 func Scope() facts.Scope {
 	s := facts.Scope{Trees: []string{lock.Dir}, Paths: []string{membership.Path, trust.Seal().Path, manifests.EtcdJoinPath, etcdWAL}}
 	for _, f := range trust.Files() {
@@ -41,8 +41,8 @@ func Scope() facts.Scope {
 	return s
 }
 
-// UnreachedMastersError says that a cluster cannot be begun while masters are not
-// there to be asked whether they already are one.
+// UnreachedMastersError refuses to bootstrap a cluster while masters are unreachable: they may belong to
+// an existing one.
 type UnreachedMastersError struct{ Masters []string }
 
 func (e *UnreachedMastersError) Error() string {
@@ -50,19 +50,18 @@ func (e *UnreachedMastersError) Error() string {
 		strings.Join(e.Masters, ", "))
 }
 
-// Of decides. seen are the hosts that were reached; every problem means that
-// nothing may be touched.
+// Of identifies the cluster from the probes of the reachable hosts. After an error nothing may be changed.
 func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
 	notes, problems := readNotes(c, seen)
 	if problems.HasErrors() {
 		return Result{}, problems.Err()
 	}
-	v, all := look(c, seen, notes), func(names []string) string { return strings.Join(names, ", ") }
+	v, all := summarizeMasters(c, seen, notes), func(names []string) string { return strings.Join(names, ", ") }
 	switch {
-	case v.noted && v.keeper == "":
+	case v.noted && v.caHolder == "":
 		return Result{}, fmt.Errorf("the cluster exists, but no master that was reached holds all of its keys (%s): %s: restore what is missing from a backup of that master", manifests.PKIDir, strings.Join(v.broken, "; "))
 	case v.noted:
-		return Result{Existing, v.keeper}, nil
+		return Result{Existing, v.caHolder}, nil
 	case len(notes) > 0 && len(v.unreached) > 0:
 		return Result{}, fmt.Errorf("the cluster %q exists, as %s tells, but its masters cannot be asked: %s could not be reached",
 			c.Name, slices.Sorted(maps.Keys(notes))[0], all(v.unreached))
@@ -70,20 +69,19 @@ func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
 		return Result{}, fmt.Errorf("%s belong to a cluster %q, but no master named here does: is the list of masters right? "+
 			"If they lost their disks, see `drover help recovery`",
 			all(slices.Sorted(maps.Keys(notes))), c.Name)
-	case len(v.strange) > 0:
-		return Result{}, fmt.Errorf("%s: %s holds the data of an etcd that drover did not make: is it the machine you mean? If the data can go, remove the directory", all(v.strange), manifests.EtcdDataDir)
+	case len(v.foreignEtcd) > 0:
+		return Result{}, fmt.Errorf("%s: %s holds the data of an etcd that drover did not make: is it the machine you mean? If the data can go, remove the directory", all(v.foreignEtcd), manifests.EtcdDataDir)
 	case len(v.unreached) > 0:
 		return Result{}, &UnreachedMastersError{v.unreached}
-	case len(v.begun) > 0 && v.keeper == "":
+	case len(v.begun) > 0 && v.caHolder == "":
 		return Result{}, fmt.Errorf("a cluster was begun on %s, but no master holds all of its keys: run `drover reset %s` and begin again",
 			all(v.begun), strings.Join(v.begun, " "))
 	case len(v.others) > 0:
 		return Result{}, fmt.Errorf("a cluster was begun on %s, but not with the keys that %s holds: run `drover reset %s` and begin again",
-			all(v.others), v.keeper, strings.Join(v.others, " "))
-	case v.keeper != "":
-		return Result{Beginning, v.keeper}, nil
+			all(v.others), v.caHolder, strings.Join(v.others, " "))
+	case v.caHolder != "":
+		return Result{Beginning, v.caHolder}, nil
 	}
-	// Parts of bundles may lie about. No etcd began with them, so nothing depends on
-	// them: they are written over.
+	// Incomplete trust bundles may exist. No etcd has started with them, so they are overwritten.
 	return Result{Phase: New}, nil
 }

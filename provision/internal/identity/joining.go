@@ -23,8 +23,8 @@ type Joiner struct {
 	Elsewhere bool
 }
 
-// Members reports whether every master that was seen says that it is a member and is
-// known to etcd by its name: then none is to join.
+// Members reports whether every probed master has a membership note and is among the known etcd members,
+// so that none has to join.
 func Members(c *inventory.Cluster, seen map[string]facts.Snapshot, known []string) bool {
 	for _, m := range c.KubeMasters {
 		snap, reached := seen[m.Name]
@@ -35,8 +35,8 @@ func Members(c *inventory.Cluster, seen map[string]facts.Snapshot, known []strin
 	return true
 }
 
-// EmptyMasters are the masters that were reached and on which nothing of a cluster has begun:
-// whether they are a member that lost its disk, only etcd knows.
+// EmptyMasters returns the reachable masters that have neither a note nor etcd data. Only etcd knows
+// whether such a master is new or has lost its disk.
 func EmptyMasters(c *inventory.Cluster, seen map[string]facts.Snapshot) (names []string) {
 	for _, m := range c.KubeMasters {
 		if snap, reached := seen[m.Name]; reached && empty(snap) {
@@ -46,10 +46,9 @@ func EmptyMasters(c *inventory.Cluster, seen map[string]facts.Snapshot) (names [
 	return names
 }
 
-// Joining are the masters that are to join, in the order in which they do: who takes a
-// former member's place comes first, because that one counts and does not answer.
-// members are etcd's, as their quorum knows them; replaced says of a name that another
-// machine is to take its place.
+// Joining returns the masters that have to join etcd, in order. Replacements come first, because their
+// dead members still count for the quorum. members are those that etcd's quorum confirms; replaced reports
+// whether the operator asked to replace a master.
 func Joining(c *inventory.Cluster, seen map[string]facts.Snapshot, members []etcd.Member, replaced func(name string) bool) ([]Joiner, error) {
 	var out, first []Joiner
 	var problems diag.Problems
@@ -73,9 +72,9 @@ func Joining(c *inventory.Cluster, seen map[string]facts.Snapshot, members []etc
 	return append(first, out...), problems.Err()
 }
 
-// StaleLearners are the learners that never started and are at no master's address: a run added
-// them that was cut off, and the inventory has dropped or moved the machine since. etcd
-// takes no other learner beside one, and nothing is lost with it.
+// StaleLearners returns the learners that never started and have no master's address. An interrupted run
+// added them, and the machine has since been dropped from the inventory or moved. They hold no data, and
+// etcd accepts only one learner at a time.
 func StaleLearners(c *inventory.Cluster, members []etcd.Member) []etcd.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m etcd.Member) bool {
 		at := func(h inventory.Host) bool { return m.At(h.Address) }
@@ -83,7 +82,7 @@ func StaleLearners(c *inventory.Cluster, members []etcd.Member) []etcd.Member {
 	})
 }
 
-// joining is how one master joins; nil when it is a member.
+// joining returns how one master joins, or nil if it is a member.
 func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, replaced bool) (*Joiner, *diag.Problem) {
 	at := slices.IndexFunc(members, func(m etcd.Member) bool { return m.At(h.Address) })
 	named := slices.IndexFunc(members, func(m etcd.Member) bool { return m.Name == h.Name })
@@ -100,20 +99,20 @@ func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, repla
 		}
 	case !data && named >= 0 && replaced:
 		return former(h, snap, members[named], noted)
-	case !data && named >= 0 && !noted: // also when who was asked first did not know of it
-		p := impostor(h)
+	case !data && named >= 0 && !noted: // Replaced may have missed it, if its list of members was outdated
+		p := emptyMemberProblem(h)
 		p.Code = machineReplaced
 		return nil, p
 	case !data && named >= 0:
-		return nil, nil // it says that it is the member, and what it lacks is told elsewhere
+		return nil, nil // it has the member's note; the missing data is reported elsewhere
 	case at >= 0 && members[at].Name != "" && !members[at].Learner:
 		return nil, nil
 	}
 	return &Joiner{Name: h.Name}, nil
 }
 
-// former is a machine in the place of a member that it is not. Nothing of one that
-// there was before is to be used again, so it has to be empty.
+// former returns how a new machine replaces the member m. The machine must be empty, because no earlier
+// state is reused.
 func former(h inventory.Host, snap facts.Snapshot, m etcd.Member, noted bool) (*Joiner, *diag.Problem) {
 	joined := hasKubeletCert(snap)
 	if !noted && !joined {

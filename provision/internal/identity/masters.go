@@ -12,24 +12,24 @@ import (
 	"github.com/droverctl/drover/provision/internal/trust"
 )
 
-// standing is what the masters have of a cluster, by their names.
-type standing struct {
-	keeper    string   // the first that holds a whole bundle
-	noted     bool     // one is a member
-	begun     []string // told how etcd begins
-	others    []string // of those, the ones that did not begin with the keeper's keys
-	strange   []string // with an etcd that drover did not make
-	unreached []string
-	broken    []string // why members do not hold a whole bundle
+// masterSummary summarizes what was found on the masters. The lists hold host names.
+type masterSummary struct {
+	caHolder    string   // the first with a complete trust bundle
+	noted       bool     // at least one has a membership note
+	begun       []string // have etcd's initial cluster settings
+	others      []string // of those, the ones with other keys than caHolder
+	foreignEtcd []string // have etcd data that drover did not create
+	unreached   []string
+	broken      []string // why the bundles of members are incomplete
 }
 
-func look(c *inventory.Cluster, seen map[string]facts.Snapshot, notes map[string]membership.Note) standing {
-	var s standing
+func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, notes map[string]membership.Note) masterSummary {
+	var s masterSummary
 	uid := ""
 	for _, n := range notes {
-		uid = n.UID // they are all the same, else it would have been refused
+		uid = n.UID // readNotes refuses differing UIDs
 	}
-	seals := map[string]string{} // of the whole bundles
+	seals := map[string]string{} // of the complete bundles, by host
 	for _, m := range c.KubeMasters {
 		snap, reached := seen[m.Name]
 		if !reached {
@@ -38,11 +38,11 @@ func look(c *inventory.Cluster, seen map[string]facts.Snapshot, notes map[string
 		}
 		_, noted := notes[m.Name]
 		s.noted = s.noted || noted
-		switch err := whole(snap, noted, uid); {
+		switch err := checkBundle(snap, noted, uid); {
 		case err == nil:
 			seals[m.Name] = snap.Texts[trust.Seal().Path]
-			if s.keeper == "" {
-				s.keeper = m.Name
+			if s.caHolder == "" {
+				s.caHolder = m.Name
 			}
 		case noted:
 			s.broken = append(s.broken, m.Name+": "+err.Error())
@@ -53,24 +53,23 @@ func look(c *inventory.Cluster, seen map[string]facts.Snapshot, notes map[string
 		case joining:
 			s.begun = append(s.begun, m.Name)
 		case data:
-			s.strange = append(s.strange, m.Name)
+			s.foreignEtcd = append(s.foreignEtcd, m.Name)
 		}
 	}
 	for _, m := range s.begun {
-		if seals[m] != seals[s.keeper] {
+		if seals[m] != seals[s.caHolder] {
 			s.others = append(s.others, m)
 		}
 	}
 	return s
 }
 
-// whole is nil when a master holds the whole bundle, and, where there is a cluster,
-// that of the cluster. Members of an older form have no seal: what they hold was
-// enough to become one.
-func whole(snap facts.Snapshot, noted bool, uid string) error {
+// checkBundle returns nil if a master has a complete trust bundle and, if uid is set, that of this cluster.
+// Members installed by older versions of drover have no seal; for them it is enough that all files exist.
+func checkBundle(snap facts.Snapshot, noted bool, uid string) error {
 	err := trust.CheckSeal(snap.Texts[trust.Seal().Path], func(path string) string { return snap.Files[path].SHA256 })
 	if noted && errors.Is(err, trust.ErrUnsealed) {
-		err = present(snap)
+		err = checkBundleFiles(snap)
 	}
 	if err != nil || uid == "" {
 		return err
@@ -86,7 +85,7 @@ func whole(snap facts.Snapshot, noted bool, uid string) error {
 	return nil
 }
 
-func present(snap facts.Snapshot) error {
+func checkBundleFiles(snap facts.Snapshot) error {
 	for _, f := range trust.Files() {
 		if have, ok := snap.Files[f.Path]; !ok || have.Size == 0 {
 			return fmt.Errorf("it has no %s", f.Path)

@@ -10,8 +10,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 )
 
-// Unlisted are the members that the inventory does not name. A missing fragment is
-// no removal: they are kept.
+// Unlisted returns the members that are not in the inventory. They are kept, because a missing inventory
+// file must not remove hosts.
 func Unlisted(c *inventory.Cluster, members []cluster.Member) []cluster.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool {
 		_, named := c.Host(m.Name)
@@ -19,13 +19,12 @@ func Unlisted(c *inventory.Cluster, members []cluster.Member) []cluster.Member {
 	})
 }
 
-// Replaced refuses machines that took a member's name: nothing is begun on them by
-// an apply, since what the member had is not there. Of those that are meant to take it,
-// as far as they are empty, nothing is said.
+// Replaced refuses machines that have a member's name but are not that member: they lack its data. meant
+// reports whether the operator asked to replace or remove a host; then an empty machine is accepted.
 func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cluster.Member, meant func(name string) bool) error {
 	var problems diag.Problems
 	byName := map[string]cluster.Member{}
-	for _, m := range slices.Backward(members) { // of two the first counts
+	for _, m := range slices.Backward(members) { // of duplicates, the first counts
 		byName[m.Name] = m
 	}
 	for _, h := range c.Hosts() {
@@ -34,7 +33,7 @@ func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cl
 			continue
 		}
 		snap, reached := seen[h.Name]
-		if meant(h.Name) && (!reached || empty(snap)) { // who is away is told of by whoever means it
+		if meant(h.Name) && (!reached || empty(snap)) { // the operation reports it if it is unreachable
 			continue
 		}
 		if p := replaced(h, snap, reached, m); p != nil {
@@ -46,7 +45,7 @@ func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cl
 	return problems.Err()
 }
 
-// empty is a machine on which no cluster of drover's has begun.
+// empty reports whether a machine has neither a membership note nor etcd data.
 func empty(snap facts.Snapshot) bool {
 	noted := HasNote(snap)
 	data := hasEtcdData(snap)
@@ -79,7 +78,7 @@ func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Mem
 		}
 	// A run that was killed at the bootstrap leaves data, but no note yet.
 	case reached && !noted && !data && m.Etcd:
-		return impostor(h)
+		return emptyMemberProblem(h)
 	}
 	return nil
 }
@@ -87,8 +86,8 @@ func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Mem
 // machineReplaced is the code of a machine that is not the member of its name.
 const machineReplaced = "machine-replaced"
 
-// impostor is an empty machine under the name of one of etcd's members.
-func impostor(h inventory.Host) *diag.Problem {
+// emptyMemberProblem returns the problem of an empty machine that has the name of an etcd member.
+func emptyMemberProblem(h inventory.Host) *diag.Problem {
 	return &diag.Problem{
 		Summary: fmt.Sprintf("%s belongs to no cluster, but etcd has a member of that name", h.Name),
 		Detail:  "It is another machine, or lost its disk. Begun anew under that name, it would lack what the member has confirmed.",

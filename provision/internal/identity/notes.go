@@ -12,8 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/membership"
 )
 
-// readNotes reads the notes, and reports hosts of another cluster, and those that
-// are another host of this one.
+// readNotes parses the membership notes. It reports machines that belong to another cluster, or that
+// joined this one under another name.
 func readNotes(c *inventory.Cluster, seen map[string]facts.Snapshot) (map[string]membership.Note, diag.Problems) {
 	notes := map[string]membership.Note{}
 	var problems diag.Problems

@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/membership"
 )
 
-// Refused is all that the inventory asks of the hosts seen for which drover has no
-// verb: it would be half done. It does not stand in the way of a reset.
+// Refused returns an error if the inventory asks for a change that drover cannot make to the probed hosts,
+// such as that of an immutable setting. It does not block a reset.
 func Refused(c *inventory.Cluster, seen map[string]facts.Snapshot) error {
 	notes, problems := readNotes(c, seen)
 	for _, want := range membership.Of(c) {
@@ -24,16 +24,16 @@ func Refused(c *inventory.Cluster, seen map[string]facts.Snapshot) error {
 	return problems.Err()
 }
 
-// changed compares one setting with what the hosts of this cluster noted; one that
-// a host did not note yet is for a run to complete.
+// changed compares an immutable setting with the notes of this cluster's hosts. Notes that lack it are
+// skipped: the next apply completes them.
 func changed(c *inventory.Cluster, notes map[string]membership.Note, want membership.Setting) *diag.Problem {
-	by := map[string]string{}  // what counts of a value, to the first host that has it
-	has := map[string]string{} // to the value of that host
+	by := map[string]string{}  // normalized value → first host that has it
+	has := map[string]string{} // normalized value → the value as that host recorded it
 	var values []string        // in the order of the hosts
 	for _, h := range c.Hosts() {
 		n, noted := notes[h.Name]
 		value := want.Form(n.Settings[want.Name])
-		if !noted || n.Cluster != c.Name || value == "" { // another cluster's are no matter here
+		if !noted || n.Cluster != c.Name || value == "" { // hosts of other clusters are reported by readNotes
 			continue
 		}
 		if by[value] == "" {

@@ -12,32 +12,32 @@ import (
 )
 
 // RolledOut returns nil if all pods of each Deployment and DaemonSet are updated and available.
-// Pods on nodes in away are not waited for: their status in the API is outdated, and they are
+// Pods on nodes in down are not waited for: their status in the API is outdated, and they are
 // rescheduled only minutes later.
-func (c *Client) RolledOut(ctx context.Context, away []string, keys ...Key) error {
+func (c *Client) RolledOut(ctx context.Context, down []string, keys ...Key) error {
 	var bad []string
 	for _, k := range keys {
-		why, err := c.rollout(ctx, k, away)
+		why, err := c.rollout(ctx, k, down)
 		switch {
 		case apierrors.IsNotFound(err):
 			bad = append(bad, k.String()+" is absent")
 		case err != nil:
 			return fmt.Errorf("get %s: %w", k, err)
 		case why != "":
-			bad = append(bad, k.String()+" "+why+c.unready(ctx, k, away))
+			bad = append(bad, k.String()+" "+why+c.unready(ctx, k, down))
 		}
 	}
 	return notReady(bad)
 }
 
-func (c *Client) rollout(ctx context.Context, k Key, away []string) (string, error) {
+func (c *Client) rollout(ctx context.Context, k Key, down []string) (string, error) {
 	switch k.Kind {
 	case "Deployment":
 		d, err := c.typed.AppsV1().Deployments(k.Namespace).Get(ctx, k.Name, metav1.GetOptions{})
 		if err != nil {
 			return "", err
 		}
-		lost, err := c.podsOnUnreachable(ctx, k.Namespace, d.Spec.Selector, away)
+		lost, err := c.podsOnUnreachable(ctx, k.Namespace, d.Spec.Selector, down)
 		if err != nil {
 			return "", err
 		}
@@ -47,7 +47,7 @@ func (c *Client) rollout(ctx context.Context, k Key, away []string) (string, err
 		if err != nil {
 			return "", err
 		}
-		lost, err := c.podsOnUnreachable(ctx, k.Namespace, d.Spec.Selector, away)
+		lost, err := c.podsOnUnreachable(ctx, k.Namespace, d.Spec.Selector, down)
 		if err != nil {
 			return "", err
 		}
@@ -56,30 +56,30 @@ func (c *Client) rollout(ctx context.Context, k Key, away []string) (string, err
 	return "", fmt.Errorf("%s has no rollout: it is neither a Deployment nor a DaemonSet", k.Kind)
 }
 
-// unreachablePods counts the pods on nodes that are away, as the API still reports them.
+// unreachablePods counts the pods on nodes that are down, as the API still reports them.
 type unreachablePods struct {
-	nodes     int32 // nodes that are away and have a Node object
+	nodes     int32 // nodes that are down and have a Node object
 	pods      int32
 	available int32 // pods that the API still reports as available
-	// unschedulable are pods that cannot be scheduled while those nodes are away, because of
+	// unschedulable are pods that cannot be scheduled while those nodes are down, because of
 	// anti-affinity or topology spread.
 	unschedulable int32
 }
 
-func (c *Client) podsOnUnreachable(ctx context.Context, namespace string, selector *metav1.LabelSelector, away []string) (unreachablePods, error) {
+func (c *Client) podsOnUnreachable(ctx context.Context, namespace string, selector *metav1.LabelSelector, down []string) (unreachablePods, error) {
 	var l unreachablePods
-	if len(away) == 0 {
+	if len(down) == 0 {
 		return l, nil
 	}
-	names := make([]Node, len(away))
-	for i, name := range away {
+	names := make([]Node, len(down))
+	for i, name := range down {
 		names[i].Name = name
 	}
 	nodes, err := c.nodes(ctx, names)
 	if err != nil {
 		return l, fmt.Errorf("get nodes: %w", err)
 	}
-	for _, name := range away {
+	for _, name := range down {
 		if nodes[name] != nil {
 			l.nodes++
 		}
@@ -96,7 +96,7 @@ func (c *Client) podsOnUnreachable(ctx context.Context, namespace string, select
 		if l.nodes > 0 && isUnschedulable(p) {
 			l.unschedulable++
 		}
-		if !slices.Contains(away, p.Spec.NodeName) || p.DeletionTimestamp != nil {
+		if !slices.Contains(down, p.Spec.NodeName) || p.DeletionTimestamp != nil {
 			continue // it has been replaced and does not count
 		}
 		l.pods++
@@ -116,7 +116,7 @@ func isUnschedulable(p corev1.Pod) bool {
 }
 
 // deploymentTrouble says what a Deployment lacks. Pods that cannot be scheduled while nodes are
-// away are not waited for if at least one pod is available.
+// down are not waited for if at least one pod is available.
 func deploymentTrouble(d *appsv1.Deployment, l unreachablePods) string {
 	want := int32(1)
 	if d.Spec.Replicas != nil {

@@ -162,8 +162,8 @@ elif [ -n "$running" ]; then
 	systemctl stop $running
 fi`
 
-// EtcdMember is the member that a master's etcd is, or was to become: one that has not
-// begun has no name.
+// EtcdMember returns the etcd member of a master, or nil. A member that never started has no name and is
+// found by its address.
 func (n Node) EtcdMember(members []etcd.Member) *etcd.Member {
 	for _, m := range members {
 		if m.Name == n.Name || m.Name == "" && m.At(n.Address) {

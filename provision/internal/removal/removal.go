@@ -217,10 +217,10 @@ func (in Inputs) routesWithdrawn(n Node, f5 inventory.BigIP, needs ...plan.ID) r
 	}
 }
 
-// HostReset is the step that resets a host. It looks again itself.
+// HostReset is the step that resets a host. It verifies its own result.
 type HostReset struct{ resource.Step }
 
-// VerifiedByApply says that the engine need not look again.
+// VerifiedByApply means that the engine need not observe the host again.
 func (HostReset) VerifiedByApply() {}
 
 // ResetHost resets the host and deletes the lock's files there. The Node is deleted afterwards, when
@@ -336,8 +336,9 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 	}
 }
 
-// requireNodeDown checks that a node whose machine was not reset is down. A running kubelet would keep its
-// pods, and if another machine takes over the name, both would report as the same node.
+// requireNodeDown checks, just before its Node is deleted, that a node whose machine was not reset has not
+// resumed its heartbeats. A running kubelet would keep its pods, and if another machine takes over the
+// name, both would report as the same node.
 func requireNodeDown(ctx context.Context, w resource.Env, n Node) error {
 	if n.Reached {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"github.com/droverctl/drover/provision/operation"
 )
 
-// Operation makes everything as the inventory says. Masters that the inventory has grown by join.
+// Operation makes everything match the inventory. Masters that are new in the inventory join.
 type Operation struct{}
 
 // Scope returns all hosts.
@@ -20,7 +20,7 @@ func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	return &operation.Proposal{Wanted: wanted}, err
 }
 
-// Add makes nodes of kube-nodes that are new in the inventory, and asks nothing of the other hosts.
+// Add joins kube-nodes that are new in the inventory. It does not change other hosts.
 type Add struct{ Nodes []string }
 
 // Scope returns the nodes, with the masters and BIG-IPs that they need.

@@ -1,2 +1,2 @@
-// Package apply makes hosts and the cluster as the inventory says.
+// Package apply makes the hosts and the cluster match the inventory.
 package apply

@@ -16,21 +16,21 @@ type Drain struct {
 // Cordon keeps new pods off nodes.
 type Cordon struct{ Nodes []string }
 
-// Uncordon lets new pods on nodes again, and service addresses, if an interrupted removal has kept
-// those away.
+// Uncordon makes nodes schedulable again. It also restores their service routes, if an interrupted removal
+// has withdrawn them.
 type Uncordon struct{ Nodes []string }
 
-// Scope returns the masters, which are the way to the API, and what runs in the cluster.
+// Scope returns the masters, through which the API is reached, and asks for the pods.
 func (Drain) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	return observed.Scope{Hosts: c.KubeMasters, Workloads: true}
 }
 
-// Scope returns the masters, which are the way to the API.
+// Scope returns the masters, through which the API is reached.
 func (Cordon) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	return observed.Scope{Hosts: c.KubeMasters}
 }
 
-// Scope returns the masters, which are the way to the API.
+// Scope returns the masters, through which the API is reached.
 func (Uncordon) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	return observed.Scope{Hosts: c.KubeMasters}
 }

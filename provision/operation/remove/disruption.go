@@ -9,16 +9,16 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// disruption is why nodes must not be taken out of service as it was asked, as far as
-// that can be told before: each problem names the flag that permits it. room tells whether
-// what runs there finds a place elsewhere, by which of the nodes live.
+// disruption returns the reasons not to take the nodes out of service that are known in advance. Each
+// names the flag that permits it, if there is one. room checks that the pods of the live nodes fit
+// elsewhere.
 func (r *removing) disruption(room func(alive []string) diag.Problems) diag.Problems {
 	out, alive := r.unreachable()
 	return slices.Concat(out, room(alive), r.Drain.Check(r.in.Observed.API.Load, alive...))
 }
 
-// unreachable are the problems of nodes whose hosts cannot be reached, and tells which nodes
-// live: on those that do not nothing can be asked to go.
+// unreachable returns the problems of nodes with unreachable hosts, and the nodes that are alive. Only the
+// pods of those can be evicted.
 func (r *removing) unreachable() (out diag.Problems, alive []string) {
 	load := r.in.Observed.API.Load
 	for _, n := range r.p.Leaving {
@@ -29,12 +29,12 @@ func (r *removing) unreachable() (out diag.Problems, alive []string) {
 				Override: "--unreachable", Err: why,
 			})
 		}
-		switch speaks := !n.Reached && load.KubeletAlive(n.Name); {
-		case speaks && n.Former != nil:
-			out = append(out, diag.Problem{Summary: spoken(n)})
+		switch running := !n.Reached && load.KubeletAlive(n.Name); {
+		case running && n.Former != nil:
+			out = append(out, diag.Problem{Summary: previousStillRunning(n)})
 			continue
-		case speaks && why == nil: // else that it cannot be reached is told already
-			out = append(out, diag.Problem{Summary: livesUnreached(n.Name, r.gone[n.Name])})
+		case running && why == nil: // otherwise it was reported as unreachable above
+			out = append(out, diag.Problem{Summary: stillRunning(n.Name, r.gone[n.Name])})
 		}
 		if n.Reached || load.KubeletAlive(n.Name) {
 			alive = append(alive, n.Name)
@@ -43,9 +43,8 @@ func (r *removing) unreachable() (out diag.Problems, alive []string) {
 	return out, alive
 }
 
-// livesUnreached is why a node is not removed whose host drover cannot reach, but which
-// the cluster hears of: it would run on with all it has.
-func livesUnreached(name string, why error) string {
+// stillRunning returns the refusal to remove an unreachable node that still sends heartbeats.
+func stillRunning(name string, why error) string {
 	text := fmt.Sprintf("%s is not dead: the cluster hears of it, and its kubelet, its keys and what Calico made would stay in use there", name)
 	if why != nil {
 		text += fmt.Sprintf(" (%v)", why)
@@ -53,7 +52,8 @@ func livesUnreached(name string, why error) string {
 	return text + ". Make it reachable, so that it is reset; or power it off, and wait until its Node is not heard of"
 }
 
-// noRoom is the problem that what runs on nodes would find no place.
+// noRoom returns a problem if the pods of the nodes do not fit elsewhere, or if no node would be left to
+// announce the services.
 func (r *removing) noRoom(names []string) diag.Problems {
 	if r.WithoutRoom {
 		return nil

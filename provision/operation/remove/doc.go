@@ -1,2 +1,2 @@
-// Package remove takes machines out of a cluster, and has others take their places.
+// Package remove removes machines from a cluster, and replaces them with new ones.
 package remove

@@ -16,17 +16,17 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// onLists reports whether a master leaves that every host has on a list of its own: then
-// every host has to do with it. Of one that the inventory does not name only the cluster
-// can tell that it is a master.
-func (o Options) onLists(c *inventory.Cluster, known *observed.State) bool {
+// changesAllBalancers reports whether a master is removed from the local API load balancer of every host, so that all
+// hosts are in scope. For a machine that is not in the inventory, only the cluster knows whether it is a
+// master.
+func (o Options) changesAllBalancers(c *inventory.Cluster, known *observed.State) bool {
 	named := func(h inventory.Host) bool { return o.has(h.Name) }
 	member := func(m cluster.Member) bool { return m.Master && o.has(m.Name) }
 	return c.API.Endpoint == "" &&
 		(slices.ContainsFunc(c.KubeMasters, named) || known != nil && slices.ContainsFunc(known.Members, member))
 }
 
-// leavingMasters are the masters that are to go, by name.
+// leavingMasters returns the names of the masters to remove.
 func (r *removing) leavingMasters() []string {
 	var names []string
 	for _, n := range r.p.Leaving {
@@ -37,9 +37,9 @@ func (r *removing) leavingMasters() []string {
 	return names
 }
 
-// present is the inventory without who is to go, and without who is in the cluster only by
-// its word, as it was removed or never made: what is done about some hosts makes no others.
-func (r *removing) present() *inventory.Cluster {
+// remainingMembers returns the inventory without the hosts to remove and without those that have not joined: a
+// removal must not configure other hosts.
+func (r *removing) remainingMembers() *inventory.Cluster {
 	return r.in.Desired.Cluster.Without(func(h inventory.Host) bool {
 		if h.Role == inventory.RoleMaster {
 			return !slices.Contains(r.in.Observed.Masters, h.Name)
@@ -48,9 +48,9 @@ func (r *removing) present() *inventory.Cluster {
 	})
 }
 
-// lists are the lists of API servers that the hosts which stay have of their own. What is
-// done besides all else waits for those that all else makes as well.
-func (r *removing) lists() []plan.ID {
+// balancerIDs returns the API load balancers of the remaining hosts, if they have to drop a master. With --prune
+// they include those of hosts that join in the same run.
+func (r *removing) balancerIDs() []plan.ID {
 	if r.in.Cluster.API.Endpoint != "" || len(r.leavingMasters()) == 0 {
 		return nil
 	}
@@ -63,9 +63,10 @@ func (r *removing) lists() []plan.ID {
 	return ids
 }
 
-// mastersLeave finds what the masters that are to go are to etcd, and refuses what the
-// others could not do without. Who does not answer goes first: it counts, and is no help.
-func (r *removing) mastersLeave() error {
+// checkMasters finds the etcd members of the masters to remove, and refuses a removal that the cluster
+// would not survive. Members that do not answer are removed first: they raise the quorum without
+// contributing to it.
+func (r *removing) checkMasters() error {
 	names := r.leavingMasters()
 	if len(names) == 0 {
 		return nil
@@ -90,7 +91,7 @@ func (r *removing) mastersLeave() error {
 	return r.refuseLeaving(all, status)
 }
 
-// refuseLeaving refuses to take masters away that are needed, and warns of what is left.
+// refuseLeaving refuses to remove masters that etcd or the API needs, and warns if an even number remains.
 func (r *removing) refuseLeaving(all string, status etcd.Status) error {
 	var ids []uint64
 	for _, n := range r.p.Leaving {
@@ -106,27 +107,27 @@ func (r *removing) refuseLeaving(all string, status etcd.Status) error {
 	}
 	switch err := status.RemovingEach(ids...); {
 	case left == 0:
-		return nobodyStays(all)
+		return lastMasterError(all)
 	case err != nil:
-		return r.needed(all, status, err)
+		return r.quorumError(all, status, err)
 	}
 	if left%2 == 0 && len(ids) > 0 {
 		r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%d masters are left, of which %d may fail: an even number survives no more than one less", left, (left-1)/2))
 	}
-	// Without an API server there is no way to the rest of the removal, and to all else.
+	// The rest of the removal needs an API server.
 	if err := r.in.Observed.API.Serving; err != nil {
 		return fmt.Errorf("%s cannot be removed: no other API server is ready: %w\n  fix: bring back one of those, for instance with `drover apply`", all, err)
 	}
 	return nil
 }
 
-// nobodyStays is the refusal to remove the last master.
-func nobodyStays(all string) error {
+// lastMasterError returns the refusal to remove the last master.
+func lastMasterError(all string) error {
 	return fmt.Errorf("%s cannot be removed: no other master is left, and the cluster is what its etcd holds\n  fix: have another master join first, or end the whole cluster with `drover reset`", all)
 }
 
-// needed is the refusal of a removal that would cost the quorum.
-func (r *removing) needed(all string, status etcd.Status, err error) error {
+// quorumError returns the refusal of a removal that would cost etcd its quorum.
+func (r *removing) quorumError(all string, status etcd.Status, err error) error {
 	var silent []string
 	for _, m := range status.Members {
 		if !m.Learner && !m.Answers() && !r.has(m.Name) {

@@ -24,37 +24,37 @@ import (
 type Options struct {
 	Names []string
 	Drain operation.DrainOptions
-	// Unreachable removes nodes whose hosts cannot be reached, WithoutRoom those whose
-	// pods would find no place.
+	// Unreachable permits the removal of nodes whose hosts cannot be reached, WithoutRoom of nodes whose
+	// pods do not fit elsewhere.
 	Unreachable, WithoutRoom bool
 }
 
 // Operation removes nodes and masters, and does nothing else.
 type Operation struct{ Options }
 
-// Prune removes nodes and masters besides all else that the inventory asks for.
+// Prune removes nodes and masters, and applies the inventory to the other hosts.
 type Prune struct{ Options }
 
-// Replace has other, empty machines take the places of kube-nodes.
+// Replace replaces the machines of kube-nodes with new, empty ones.
 type Replace struct {
 	Options
-	// InWaves says that nodes which do not fit elsewhere at once are only shown: who replaces
-	// them does so in waves.
+	// InWaves accepts nodes whose pods do not all fit elsewhere at once. The caller then only shows this
+	// plan, and replaces the nodes one wave at a time.
 	InWaves bool
 }
 
-// ReplaceMaster has another, empty machine take a master's place, besides all else that the inventory
-// asks for.
+// ReplaceMaster replaces the machine of a master with a new, empty one, and applies the inventory to the
+// other hosts.
 type ReplaceMaster struct{ Name string }
 
 func (o Options) has(name string) bool { return slices.Contains(o.Names, name) }
 
-// Scope returns the machines, with the masters and BIG-IPs. A master is on lists that all hosts have of
-// their own.
+// Scope returns the machines, the masters and the BIG-IPs; or all hosts, if their load balancers have to
+// drop a master.
 func (o Operation) Scope(c *inventory.Cluster, known *observed.State) observed.Scope {
 	s := observed.Some(c, o.Names...)
 	s.Targets = nil
-	if o.onLists(c, known) {
+	if o.changesAllBalancers(c, known) {
 		s.Hosts = observed.AllHosts(c)
 	}
 	return o.leaving(s)
@@ -86,16 +86,16 @@ func (o ReplaceMaster) Scope(c *inventory.Cluster, _ *observed.State) observed.S
 	return s
 }
 
-// Plan returns how the machines leave, and what no longer lists them.
+// Plan returns the removal steps, and the load balancers and BGP peerings without the machines.
 func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	r := newRemoving(in, o.Options)
-	r.staying = r.present()
+	r.staying = r.remainingMembers()
 	if err := r.find(); err != nil {
 		return r.p, err
 	}
 	r.p.Problems = r.disruption(func([]string) diag.Problems { return r.noRoom(o.Names) })
 	steps := r.steps()
-	if o.onLists(in.Cluster, in.Observed) {
+	if o.changesAllBalancers(in.Cluster, in.Observed) {
 		d := r.in.Desired.Inputs
 		d.Cluster, d.Away = r.staying, func(name string) bool { return in.Away[name] != nil }
 		lists, err := desired.Balancers(d)
@@ -109,45 +109,46 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	return r.p, nil
 }
 
-// Plan returns how the machines leave, and what the inventory asks of the others.
+// Plan returns the removal steps, and the wanted state of the other hosts.
 func (o Prune) Plan(in operation.Input) (*operation.Proposal, error) {
 	r := newRemoving(in, o.Options)
 	if err := r.find(); err != nil {
 		return r.p, err
 	}
 	r.p.Problems = r.disruption(func([]string) diag.Problems { return r.noRoom(o.Names) })
-	return r.p, r.besides(r.steps())
+	return r.p, r.withInventory(r.steps())
 }
 
-// Plan returns how the machines before leave, and what the inventory asks of those that take their places.
+// Plan returns the removal of the previous machines, and the wanted state of the new ones.
 func (o Replace) Plan(in operation.Input) (*operation.Proposal, error) {
 	r := newRemoving(in, o.Options)
-	if err := r.meetFormer(); err != nil {
+	if err := r.findPreviousMachines(); err != nil {
 		return r.p, err
 	}
 	r.p.Waves = r.waves()
 	r.p.Problems = r.disruption(func(alive []string) diag.Problems {
-		if len(alive) == 0 || o.InWaves && len(r.p.Waves) > 1 { // what the dead have had is theirs no more; one after the other the others have room
+		if len(alive) == 0 || o.InWaves && len(r.p.Waves) > 1 { // dead nodes run no pods, and each wave fits
 			return nil
 		}
 		return r.noRoom(alive)
 	})
-	return r.p, r.besides(r.steps())
+	return r.p, r.withInventory(r.steps())
 }
 
-// Plan returns what the inventory asks for: masters join by what etcd knows.
+// Plan returns the wanted state of all hosts. The steps by which a master joins etcd include the removal
+// of its previous machine: see removal.PreviousMaster.
 func (ReplaceMaster) Plan(in operation.Input) (*operation.Proposal, error) {
 	wanted, err := in.Desired.All()
 	return &operation.Proposal{Wanted: wanted}, err
 }
 
-// removing works out how machines leave the cluster.
+// removing builds the proposal for a removal.
 type removing struct {
 	Options
 	in      operation.Input
 	p       *operation.Proposal
-	staying *inventory.Cluster // whose lists of API servers change
-	gone    map[string]error   // why hosts could not be reached that are removed for that
+	staying *inventory.Cluster // the hosts whose API load balancers may change
+	gone    map[string]error   // connection errors of the hosts that are removed with --unreachable
 }
 
 func newRemoving(in operation.Input, o Options) *removing {
@@ -168,14 +169,15 @@ func (r *removing) find() error {
 		}
 		r.p.Leaving = append(r.p.Leaving, n)
 	}
-	if err := r.mastersLeave(); err != nil {
+	if err := r.checkMasters(); err != nil {
 		return err
 	}
 	r.warnOfRemoval()
 	return r.in.Observed.API.LoadErr
 }
 
-// steps are the resources of the machines that leave. What else is wanted waits for them where it must.
+// steps returns the removal steps, and passes their IDs to the renderer, so that other resources can wait
+// for them.
 func (r *removing) steps() []resource.Resource {
 	r.p.Goals = r.goals()
 	steps, d := r.removal(), &r.in.Desired
@@ -183,18 +185,18 @@ func (r *removing) steps() []resource.Resource {
 	return steps.Resources
 }
 
-// besides proposes steps besides what the inventory asks for.
-func (r *removing) besides(steps []resource.Resource) (err error) {
+// withInventory proposes the steps together with the wanted state of the inventory.
+func (r *removing) withInventory(steps []resource.Resource) (err error) {
 	r.p.Wanted, err = r.in.Desired.All()
 	r.p.Add(steps...)
 	return err
 }
 
-// toRemove is one node that is to go.
+// toRemove describes one node to remove.
 func (r *removing) toRemove(name string) (removal.Node, error) {
 	m := r.in.Observed.Machines[name]
 	if !m.Listed && m.Member == nil {
-		return r.toEnd(m)
+		return r.resumeRemoval(m)
 	}
 	n := removal.Node{Name: name, Named: m.Listed, Address: m.Address, Master: m.Role == inventory.RoleMaster}
 	if why := r.in.Observed.Unreachable[name]; why != nil && !m.Listed {
@@ -209,41 +211,42 @@ func (r *removing) toRemove(name string) (removal.Node, error) {
 	if !n.Address.IsValid() && r.p.Away[name] == nil {
 		r.p.Away[name] = unknownAddress(name)
 	}
-	return n, r.reached(&n, m.Host)
+	return n, r.recordConnection(&n, m.Host)
 }
 
 func unknownAddress(name string) error {
 	return fmt.Errorf("%s: neither the inventory nor the cluster knows its address", name)
 }
 
-// reached notes whether the machine of a node that is to go was reached, and what
-// drover may have made there.
-func (r *removing) reached(n *removal.Node, h inventory.Host) (err error) {
+// recordConnection records whether the machine of a node is connected and, if so, what drover may have installed
+// there.
+func (r *removing) recordConnection(n *removal.Node, h inventory.Host) (err error) {
 	machine := n.On()
 	n.Reached = r.p.Away[machine] == nil
 	if n.Reached {
-		n.Made, err = r.madeOn(h)
+		n.Made, err = r.installedOn(h)
 	} else if r.Unreachable {
 		r.gone[machine] = r.p.Away[machine]
-		delete(r.p.Away, machine) // that is what it is removed for
+		delete(r.p.Away, machine) // expected with --unreachable, so not an error
 	}
 	return err
 }
 
-// madeOn is what drover may have made on a host that is to go.
-func (r *removing) madeOn(h inventory.Host) (reset.Host, error) {
-	c := *r.in.Cluster
-	c.KubeNodes = []inventory.Host{h}
-	if h.Role == inventory.RoleMaster {
-		c.KubeNodes, c.KubeMasters = nil, []inventory.Host{h}
+// installedOn returns what drover may have installed on a host.
+func (r *removing) installedOn(h inventory.Host) (reset.Host, error) {
+	c := r.in.Cluster.Without(func(o inventory.Host) bool { return o.Role == inventory.RoleNode || h.Role == inventory.RoleMaster })
+	if h.Role == inventory.RoleMaster { // h need not be in the inventory
+		c.KubeMasters = append(c.KubeMasters, h)
+	} else { // the files of a node name the masters
+		c.KubeNodes = append(c.KubeNodes, h)
 	}
 	rs, err := desired.Installed(desired.Inputs{
-		Cluster: &c, Bundle: r.in.Desired.Bundle, Now: r.in.Desired.Now, Away: func(name string) bool { return name != h.Name },
+		Cluster: c, Bundle: r.in.Desired.Bundle, Now: r.in.Desired.Now, Away: func(name string) bool { return name != h.Name },
 	})
-	return reset.Of(h.Name, rs, &c), err
+	return reset.Of(h.Name, rs, c), err
 }
 
-// warnOfRemoval tells what the removal cannot do itself.
+// warnOfRemoval warns about what the operator has to do by hand.
 func (r *removing) warnOfRemoval() {
 	for _, n := range r.p.Leaving {
 		if why := r.gone[n.Name]; why != nil && n.Former == nil {
@@ -263,10 +266,10 @@ func (r *removing) warnOfRemoval() {
 	}
 }
 
-// removal are the resources of the nodes that are to go.
+// removal builds the steps that remove the nodes.
 func (r *removing) removal() removal.Steps {
 	in := r.in.Removal
-	in.Nodes, in.Drain, in.Services, in.Lists = r.p.Leaving, r.Drain, r.in.Cluster.ServiceCIDR, r.lists()
+	in.Nodes, in.Drain, in.Services, in.Lists = r.p.Leaving, r.Drain, r.in.Cluster.ServiceCIDR, r.balancerIDs()
 	var forgotten []plan.ID
 	for _, f5 := range r.in.Cluster.BigIPs {
 		readable := f5.Manage == inventory.ManageSSH && r.p.Away[f5.Name] == nil
@@ -279,42 +282,40 @@ func (r *removing) removal() removal.Steps {
 	return removal.Of(in, forgotten)
 }
 
-// goals are the nodes that the run removes.
+// goals returns the nodes to remove, each with the steps after which a rollback is no longer possible.
 func (r *removing) goals() []removal.Leaving {
 	var all []removal.Leaving
 	for _, n := range r.p.Leaving {
 		one := n.Leaving(r.Drain.IfStuck)
-		for _, f5 := range r.in.Cluster.BigIPs { // without its neighbor nothing leads to a node's pods
+		for _, f5 := range r.in.Cluster.BigIPs { // without the BGP neighbor, there is no route to the node's pods
 			one.Takes = append(one.Takes, desired.NeighborsID(f5.Name))
 		}
-		if n.Master { // nor without its place on the lists to its API server
-			one.Takes = append(one.Takes, r.lists()...)
+		if n.Master { // likewise for its API server, once the load balancers have dropped it
+			one.Takes = append(one.Takes, r.balancerIDs()...)
 		}
 		all = append(all, one)
 	}
 	return all
 }
 
-// A node's Node goes last of all that says where its host is. So a run that was killed
-// after that is ended by what it has left in the cluster, and by what the masters remember
-// of it: on the host there is nothing left to do, but on a master, which had the fleet's
-// lock.
+// The Node object is the cluster's last record of a host's address. If a run is killed after deleting it,
+// the next run finds the removal by leftover pods and address blocks, and in the history on the masters.
+// The host is reset by then; only a master may still have the files of the lock.
 
-// toEnd is the rest of the removal of a node that neither the inventory nor the cluster
-// names any more.
-func (r *removing) toEnd(m observed.Machine) (removal.Node, error) {
+// resumeRemoval describes the unfinished removal of a node that is neither in the inventory nor in the cluster.
+func (r *removing) resumeRemoval(m observed.Machine) (removal.Node, error) {
 	n := removal.Node{Name: m.Name, Ended: true}
 	runs := r.in.Observed.Runs
 	_, begun := history.Unfinished(runs.All, m.Name)
 	switch {
 	case m.Err != nil:
 		return n, m.Err
-	case m.Remains && runs.Err != nil: // and who says that its host is done with?
+	case m.Remains && runs.Err != nil: // without the history, it is unknown whether its host was reset
 		return n, runs.Err
-	case m.Remains && !begun: // it was somebody else who took its Node away
+	case m.Remains && !begun: // its Node was not deleted by drover
 		n.Ended = false
 		r.p.Away[m.Name] = unknownAddress(m.Name)
-		return n, r.reached(&n, m.Host)
+		return n, r.recordConnection(&n, m.Host)
 	case !begun:
 		return n, errors.Join(fmt.Errorf("neither the inventory nor the cluster has a node %q, so there is nothing to remove: the cluster has %s", m.Name, r.in.Observed.NodeNames()), runs.Err)
 	}
@@ -327,5 +328,5 @@ func (r *removing) toEnd(m observed.Machine) (removal.Node, error) {
 		return n, nil
 	}
 	n.Address = m.Address
-	return n, r.reached(&n, m.Host)
+	return n, r.recordConnection(&n, m.Host)
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/droverctl/drover/provision/internal/removal"
 )
 
-// A kube-node is replaced by what removes one and what adds one: the machine before is
-// removed, under its name but wherever it is, and what the inventory has under that
-// name joins as any new node does, from when nothing of the name is in the cluster.
+// Replacing a kube-node is a removal followed by a join. The previous machine is removed at the address
+// that the cluster knows. When nothing with its name is left in the cluster, the machine in the inventory
+// joins like any new node.
 
-// meetFormer finds the machines that kube-nodes were whose place others are to take.
-func (r *removing) meetFormer() error {
+// findPreviousMachines finds the previous machines of the kube-nodes to replace.
+func (r *removing) findPreviousMachines() error {
 	if err := r.in.Observed.API.NodesErr; err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (r *removing) meetFormer() error {
 		case problem != nil:
 			problems = append(problems, *problem)
 		case former:
-			n, err := r.toSucceed(h, node)
+			n, err := r.previousMachine(h, node)
 			if err != nil {
 				return err
 			}
@@ -52,13 +52,13 @@ func (r *removing) meetFormer() error {
 		return err
 	}
 	r.warnOfRemoval()
-	r.warnOfFormer()
+	r.warnOfPrevious()
 	return r.in.Observed.API.LoadErr
 }
 
-// toSucceed is the removal of what a machine was whose place another takes. Where the
-// cluster knows it at that one's address it is not looked for: another is there.
-func (r *removing) toSucceed(h inventory.Host, node kube.NodeState) (removal.Node, error) {
+// previousMachine describes the removal of a previous machine. It is not contacted if the new machine has its
+// address.
+func (r *removing) previousMachine(h inventory.Host, node kube.NodeState) (removal.Node, error) {
 	n := removal.Node{Name: h.Name, Address: node.Address, Former: &removal.Former{UID: node.UID}}
 	if !identity.NodeElsewhere(node, h.Address) {
 		return n, nil
@@ -67,11 +67,11 @@ func (r *removing) toSucceed(h inventory.Host, node kube.NodeState) (removal.Nod
 	if why := r.in.Observed.Unreachable[n.Former.Machine]; why != nil {
 		r.p.Away[n.Former.Machine] = why
 	}
-	return n, r.reached(&n, h)
+	return n, r.recordConnection(&n, h)
 }
 
-// warnOfFormer tells of machines whose place others take, and that are not reset.
-func (r *removing) warnOfFormer() {
+// warnOfPrevious warns about previous machines that are not reset.
+func (r *removing) warnOfPrevious() {
 	for _, n := range r.p.Leaving {
 		if n.Former == nil || n.Reached || n.Former.UID == "" {
 			continue
@@ -84,8 +84,8 @@ func (r *removing) warnOfFormer() {
 	}
 }
 
-// spoken is why a node is not replaced that somebody still speaks for.
-func spoken(n removal.Node) string {
+// previousStillRunning returns the refusal to replace a node whose previous machine still sends heartbeats.
+func previousStillRunning(n removal.Node) string {
 	where := "and the machine at its address is another, empty one"
 	if n.Former.Machine != "" {
 		where = fmt.Sprintf("at %s, and drover cannot reach it there to reset it", n.Address)

@@ -2,10 +2,9 @@ package remove
 
 import "slices"
 
-// waves are the nodes to be replaced in the parts in which they can be out of service at
-// once: what runs on those of a part finds room on all others, by what it asks for. They
-// are one part when all can, when it was said to do without room, and when one can not
-// even be alone: then there is an objection to it, and nothing is begun.
+// waves splits the nodes to replace into groups whose pods fit on the other nodes. There is a single group
+// if all fit at once, with --without-room, or if one node does not fit even alone. In the last case the
+// plan has a problem and nothing is started.
 func (r *removing) waves() [][]string {
 	if len(r.Names) < 2 {
 		return nil
@@ -16,14 +15,14 @@ func (r *removing) waves() [][]string {
 	return waves(r.Names, r.fits)
 }
 
-// fits reports whether nodes can be out of service at once. What the dead have had is
-// theirs no more.
+// fits reports whether nodes can be out of service at the same time. Dead nodes run no pods and are
+// ignored.
 func (r *removing) fits(names []string) bool {
 	alive := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !r.in.Observed.API.Load.KubeletAlive(name) })
 	return len(alive) == 0 || len(r.noRoom(alive)) == 0
 }
 
-// waves are parts of names that fit, as few as their order lets there be.
+// waves splits names, in their order, into as few groups as possible that each fit.
 func waves(names []string, fit func([]string) bool) [][]string {
 	var out [][]string
 	for _, name := range names {

@@ -33,7 +33,7 @@ func (r *resetting) forgetNeighbors(needs []plan.ID) {
 	}
 }
 
-// neighborsRemoved removes a cluster from a BIG-IP: its neighbors and what else it has there.
+// neighborsRemoved removes a cluster's BGP neighbors and the rest of its configuration from a BIG-IP.
 func neighborsRemoved(peering bgp.Peering, f5 string, needs []plan.ID) resource.Step {
 	return resource.Step{
 		ID: desired.NeighborsID(f5), Needs: needs, Want: nil,

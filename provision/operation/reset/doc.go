@@ -1,2 +1,2 @@
-// Package reset takes from hosts what drover made there, or ends a cluster.
+// Package reset removes what drover installed from some hosts, or destroys the whole cluster.
 package reset

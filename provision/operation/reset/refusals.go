@@ -11,8 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 )
 
-// workloads are the problem that workloads of the users run on the hosts, or may. Where the API does not tell,
-// hosts without containers run none: so a reset that was interrupted goes on without its API.
+// workloads returns a problem if user workloads run on the hosts, or may. If the API does not answer,
+// hosts without containers count as free of workloads, so that an interrupted reset can continue without
+// the API.
 func (r *resetting) workloads() diag.Problems {
 	var p diag.Problem
 	api, busy := r.in.Observed.API, r.busy()
@@ -39,7 +40,7 @@ func (r *resetting) workloads() diag.Problems {
 	return diag.Problems{p}
 }
 
-// busy are the hosts on which containers run, and how many.
+// busy lists the hosts on which containers run, each with their number.
 func (r *resetting) busy() (names []string) {
 	for _, n := range slices.Concat(r.masters, r.nodes) {
 		containers := 0
@@ -55,8 +56,8 @@ func (r *resetting) busy() (names []string) {
 	return names
 }
 
-// remainingEtcd finds the etcd members of masters that leave a cluster which goes on, and tells how etcd is then.
-// It refuses what would cost etcd its quorum.
+// remainingEtcd finds the etcd members of masters that are reset while the cluster remains, and describes
+// etcd without them. It refuses a reset that would cost etcd its quorum.
 func (r *resetting) remainingEtcd() (string, error) {
 	var names []string
 	for _, n := range r.masters {
@@ -72,7 +73,7 @@ func (r *resetting) remainingEtcd() (string, error) {
 		return "", fmt.Errorf("not reset: whether etcd would keep its quorum without %s is not known, and it has to be taken off etcd first: "+
 			"%w. Mend that, or reset the whole cluster (`drover reset`)", all, err)
 	}
-	if state.Phase != identity.Existing { // no etcd has begun
+	if state.Phase != identity.Existing { // etcd has never started
 		return "", nil
 	}
 	status := state.Etcd.Status
@@ -87,7 +88,8 @@ func (r *resetting) remainingEtcd() (string, error) {
 	leaves := map[uint64]bool{}
 	for i := range r.masters {
 		if n := &r.masters[i]; slices.Contains(names, n.Name) {
-			// One that never started has no name there, and is in the way of all that join.
+			// A member that never started has no name. It must be removed too, because it blocks new
+			// members.
 			if n.Member = n.EtcdMember(state.Etcd.Members); n.Member != nil {
 				leaves[n.Member.ID] = true
 			}

@@ -19,11 +19,11 @@ import (
 // Operation resets hosts, or all of them with their cluster. It needs neither an API nor etcd for that.
 type Operation struct {
 	Hosts         []string // none: all
-	WithBackups   bool     // etcd's snapshots and the API's audit log go as well
-	WithWorkloads bool     // workloads that run there, or may, are lost
+	WithBackups   bool     // also delete etcd snapshots and the API audit log
+	WithWorkloads bool     // reset the hosts even if workloads run on them
 }
 
-// Scope returns all hosts: they tell which cluster they are.
+// Scope returns all hosts, because all are needed to identify the cluster.
 func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	s := observed.Scope{Hosts: observed.AllHosts(c), Reset: o.Hosts, WithBackups: o.WithBackups}
 	if len(s.Reset) == 0 {
@@ -32,9 +32,9 @@ func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope
 	return s
 }
 
-// Plan returns the steps. Nodes are first, so that there is an API while any is left; masters follow when all
-// nodes are reset. Some of the masters are reset one after the other, because etcd changes by one member at a
-// time. BIG-IPs forget the cluster last.
+// Plan returns the steps. Nodes are reset first, while the API is available, and then masters. If the
+// cluster remains, masters are reset one after the other, because etcd changes by one member at a time.
+// The BIG-IPs are cleaned up last.
 func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	r := &resetting{Operation: o, in: in, p: &operation.Proposal{}, all: o.Scope(in.Cluster, nil).ResetsAll(in.Cluster)}
 	if err := r.find(); err != nil {
@@ -56,18 +56,18 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 			before = []plan.ID{last}
 		}
 	}
-	if r.all && len(done) > 0 { // if no host was reached, the cluster may serve
+	if r.all && len(done) > 0 { // if no host was reached, the cluster may still be serving
 		r.forgetNeighbors(done)
 	}
 	return r.p, nil
 }
 
-// resetting is a proposal in the making.
+// resetting builds the proposal for a reset.
 type resetting struct {
 	Operation
 	in             operation.Input
 	p              *operation.Proposal
-	all            bool // the cluster ends
+	all            bool // the whole cluster is reset
 	nodes, masters []removal.Node
 }
 
@@ -124,7 +124,8 @@ func (r *resetting) warnOfUnlisted() {
 	}
 }
 
-// reset adds the steps of one host, and returns the last. etcd says how etcd goes on without the masters.
+// reset adds the steps of one host, and returns the last. etcd describes etcd without the masters, for the
+// plan.
 func (r *resetting) reset(n removal.Node, etcd string, needs []plan.ID) plan.ID {
 	add := func(s resource.Resource) plan.ID {
 		r.p.Add(s)
@@ -132,7 +133,7 @@ func (r *resetting) reset(n removal.Node, etcd string, needs []plan.ID) plan.ID 
 	}
 	steps := r.in.Removal
 	steps.Nodes = r.masters
-	if n.Member != nil { // while it can still be asked
+	if n.Member != nil { // remove the member while it still runs
 		needs = []plan.ID{add(steps.Snapshot(n, needs...))}
 		needs = append(needs, add(steps.ControlPlaneStopped(n, needs...)))
 		needs = steps.LeaveEtcd(n, etcd, add, needs)
@@ -148,7 +149,8 @@ func (r *resetting) reset(n removal.Node, etcd string, needs []plan.ID) plan.ID 
 	return last
 }
 
-// stateOf is what is shown of traces. Those of the fleet's lock change with each run, and go with the others.
+// stateOf returns what the plan shows of the things found on a host. The files of the lock change with
+// each run, so they are only shown if nothing else is left.
 func stateOf(traces []reset.Trace) plan.State {
 	state := reset.State(traces)
 	if len(state) > 1 {
@@ -157,8 +159,8 @@ func stateOf(traces []reset.Trace) plan.State {
 	return state
 }
 
-// leavesNode reports whether a host leaves a Node in a cluster that goes on. A machine on which nothing is left
-// does so when an earlier run was killed before the Node was deleted.
+// leavesNode reports whether the host's Node must be deleted from a cluster that remains. That includes an
+// already empty machine, if an earlier run was killed before it deleted the Node.
 func (r *resetting) leavesNode(name string) bool {
 	state := r.in.Observed
 	if r.all || state.Phase != identity.Existing || state.API.Err != nil {

@@ -1,2 +1,3 @@
-// Package upgrade gives all hosts the versions that the inventory sets, while the cluster serves and pods run on.
+// Package upgrade installs the versions of the inventory on all hosts, without stopping the cluster or its
+// pods.
 package upgrade

@@ -19,7 +19,7 @@ import (
 // all masters, then the API servers, then the controller managers and schedulers. What runs on every host follows,
 // host by host: the first one alone, then in waves. What runs in pods comes last.
 
-// parts are the resources between which there is an order.
+// parts are the resources that an upgrade puts in order.
 type parts struct {
 	releases  map[string][]plan.ID // by their hosts
 	units     map[string][]plan.ID // by their names
@@ -48,10 +48,10 @@ func partsOf(wanted resource.Set) parts {
 	return p
 }
 
-// inOrder puts an order between what else would change at once.
+// inOrder adds the dependencies that order an upgrade. Without them everything would change at once.
 func inOrder(p *operation.Proposal, in operation.Input) {
 	parts, earlier := partsOf(p.Wanted), map[plan.ID][]plan.ID{}
-	first, then, sick := parts.split(p, in)
+	first, then, notReady := parts.split(p, in)
 	releases := resource.Gate{
 		Name: "releases", What: "all hosts to have the new releases", Limit: time.Minute,
 		Check: func(context.Context, *cluster.Client) error { return nil },
@@ -82,7 +82,7 @@ func inOrder(p *operation.Proposal, in operation.Input) {
 		}
 		gates, last = append(gates, gate), []plan.ID{gate.Item().ID}
 	}
-	for _, host := range sick {
+	for _, host := range notReady {
 		upgradeNode(host, earlier, last)
 	}
 	for _, id := range parts.workloads {
@@ -95,7 +95,7 @@ func inOrder(p *operation.Proposal, in operation.Input) {
 // readyLimit is how long the nodes of a wave may take to be Ready again.
 const readyLimit = 5 * time.Minute
 
-// upgradeNode puts what runs on a host in order, and returns it.
+// upgradeNode orders the node components of one host after last, and returns their IDs.
 func upgradeNode(host string, earlier map[plan.ID][]plan.ID, last []plan.ID) []plan.ID {
 	runc, cni := resource.ArtifactID(host, "runc"), resource.ArtifactID(host, "cni-plugins")
 	containerd, kubelet := resource.UnitID(host, manifests.ContainerdUnit), resource.UnitID(host, manifests.KubeletUnit)
@@ -105,17 +105,17 @@ func upgradeNode(host string, earlier map[plan.ID][]plan.ID, last []plan.ID) []p
 	return []plan.ID{runc, cni, containerd, kubelet, proxy}
 }
 
-// split returns the hosts in three parts. First come those that have all releases, and those on which an interrupted
-// upgrade has to end: their new versions may be what does not run. Nodes that are not Ready come last, where they
-// hold up no other: how well they run with a new version cannot be told.
-func (parts parts) split(p *operation.Proposal, in operation.Input) (first, then, sick []string) {
+// split divides the hosts into three groups. First come hosts that have all releases, and hosts with an
+// interrupted upgrade, whose new versions may be broken. Nodes that are not Ready come last, where they
+// block no others: their health says nothing about a new version.
+func (parts parts) split(p *operation.Proposal, in operation.Input) (first, then, notReady []string) {
 	for _, host := range parts.hosts {
 		trouble := in.Observed.Node(host).Trouble
 		switch {
 		case versions.Interrupted(in.Cluster, in.Observed.Probes[host]):
 			first = append(first, host)
 		case trouble != "":
-			sick = append(sick, host)
+			notReady = append(notReady, host)
 			if len(parts.releases[host]) > 0 {
 				p.Warnings = append(p.Warnings, fmt.Sprintf("%s %s: it is upgraded last", host, trouble))
 			}
@@ -125,11 +125,11 @@ func (parts parts) split(p *operation.Proposal, in operation.Input) (first, then
 			then = append(then, host)
 		}
 	}
-	return first, then, sick
+	return first, then, notReady
 }
 
-// waves returns hosts in parts that are upgraded one after the other: the first host alone, then twice as many as
-// before, up to a limit.
+// waves splits hosts into groups that are upgraded one after the other: one host, then twice as many each
+// time, up to most.
 func waves(hosts []string, most int) (out [][]string) {
 	for size := 1; len(hosts) > 0; size = max(1, min(2*size, most)) {
 		size = min(size, len(hosts))

@@ -23,7 +23,7 @@ func (Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 
 // Plan returns what the inventory asks for, in the order of an upgrade.
 func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
-	if err := canBegin(in); err != nil {
+	if err := checkPreconditions(in); err != nil {
 		return nil, err
 	}
 	wanted, err := in.Desired.All()
@@ -35,22 +35,22 @@ func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	return p, nil
 }
 
-// canBegin refuses an upgrade that could stop the cluster, or not come to its end.
-func canBegin(in operation.Input) error {
+// checkPreconditions refuses an upgrade that could stop the cluster or could not finish.
+func checkPreconditions(in operation.Input) error {
 	if in.Observed.Phase != identity.Existing {
 		return errors.New("there is no cluster yet: `drover apply` makes it")
 	}
 	for _, h := range in.Cluster.Hosts() {
-		switch away := in.Away[h.Name] != nil; {
-		case away && h.Role == inventory.RoleMaster:
+		switch unreachable := in.Away[h.Name] != nil; {
+		case unreachable && h.Role == inventory.RoleMaster:
 			return fmt.Errorf("nothing is upgraded while the master %s cannot be reached", h.Name)
-		case !away && !versions.IsMember(in.Cluster, in.Observed.Probes[h.Name]), in.Observed.API.NodesErr == nil && in.Observed.Node(h.Name).Name == "":
+		case !unreachable && !versions.IsMember(in.Cluster, in.Observed.Probes[h.Name]), in.Observed.API.NodesErr == nil && in.Observed.Node(h.Name).Name == "":
 			return fmt.Errorf("%s is not part of the cluster yet: run `drover apply` first, then upgrade", h.Name)
 		}
 	}
 	for _, m := range in.Cluster.KubeMasters {
 		if versions.Interrupted(in.Cluster, in.Observed.Probes[m.Name]) {
-			return nil // this run ends that first, and stops no other member before it is well
+			return nil // this run finishes that upgrade first, and stops no other member until it is healthy
 		}
 	}
 	err := in.Observed.Etcd.Disputed

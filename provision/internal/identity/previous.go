@@ -12,9 +12,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/kube"
 )
 
-// Former reports whether what the cluster has under a kube-node's name is of another
-// machine than the one that the inventory has there, which is to take its place. Nothing
-// of what a machine was before is used again, so that one has to be empty.
+// Former reports whether a kube-node's Node belongs to a previous machine, and not to the probed one.
+// remains means that the Node is deleted but its pods or address blocks are left. The new machine must be
+// empty, because no earlier state is reused.
 func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains bool) (bool, *diag.Problem) {
 	noted := HasNote(snap)
 	joined := hasKubeletCert(snap)
@@ -28,7 +28,7 @@ func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains 
 			Detail:  "What a machine was before is not used again: who replaces a node begins empty.",
 			Fix:     fmt.Sprintf("remove what is there, /var/lib/kubelet above all, and run `drover node replace %s` again", h.Name),
 		}
-	case joined: // a run that was cut off has let it in, and it has yet to be noted there
+	case joined: // it joined in an interrupted run, which has not written its note yet
 		return false, nil
 	}
 	return PreviousNode(snap, node).UID != "" || remains, nil

@@ -12,8 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Leaving is a node that a run takes out of service. It tells in which state an interrupted run has
-// left the node.
+// Leaving is a node that a run takes out of service, with what is needed for a rollback if the run fails.
 type Leaving struct {
 	Name string
 	// Done is the last step. Takes are the steps after which the node can no longer return to
@@ -49,8 +48,8 @@ type Left struct {
 	Kept   []string
 }
 
-// Look reads the state of the node.
-func (l Leaving) Look(ctx context.Context, access *cluster.Client) (Left, error) {
+// Observe reads the state of the node.
+func (l Leaving) Observe(ctx context.Context, access *cluster.Client) (Left, error) {
 	api, err := access.API(ctx)
 	if err != nil {
 		return Left{}, err
@@ -70,17 +69,17 @@ func (l Leaving) Look(ctx context.Context, access *cluster.Client) (Left, error)
 	return left, err
 }
 
-// Rollback returns the node to service if the run was told to do so, and tells how the node is left. begun
-// means that one of the steps in Takes has begun.
+// Rollback returns the node to service if IfStuck asks for that, and describes the state in which the node
+// is left. begun means that one of the steps in Takes has started.
 func (l Leaving) Rollback(ctx context.Context, access *cluster.Client, begun bool) string {
-	left, err := l.Look(ctx, access)
+	left, err := l.Observe(ctx, access)
 	var again, failed string
 	if err == nil && left.Exists && len(left.Kept) > 0 && !begun && l.IfStuck == LeftSchedulable {
 		again = " again"
 		if why := Reopen(ctx, access, l.Name); why != nil {
 			failed = fmt.Sprintf("; letting it serve again failed: %v", why)
 		}
-		left, err = l.Look(ctx, access)
+		left, err = l.Observe(ctx, access)
 	}
 	not := "was not " + l.Goal
 	if begun {
@@ -128,8 +127,8 @@ func drainError(ctx context.Context, access *cluster.Client, node string, chosen
 	return fmt.Errorf("%w; %s is left schedulable", err, node)
 }
 
-// NotReplaced tells of a host that its machine already is; how says how it would be
-// made another.
+// NotReplaced returns the warning that a host's machine is already the member of the cluster. how says how
+// to reinstall it.
 func NotReplaced(name, how string) string {
 	return fmt.Sprintf("%s is not replaced: its machine is the member that the cluster knows. If it is to be another one, put that in its place, empty, or %s", name, how)
 }

@@ -26,8 +26,8 @@ func TestAskedOfEach(t *testing.T) {
 	with("m1", LiveNode{Taints: []placement.Taint{{Key: "master", Effect: "NoSchedule"}}, Taken: placement.Resources{CPU: 750}})
 	with("n1", LiveNode{Labels: map[string]string{"gpu": "yes", "kubernetes.io/os": "linux"}})
 	for i, want := range []Amount{{CPU: 1050}, {CPU: 1050}, {CPU: 1050}, {CPU: 8310}, {CPU: 310}} {
-		if h := in.Cluster.Hosts()[i]; in.askedOfEach(h) != want {
-			t.Errorf("%s: %v, not %v", h.Name, in.askedOfEach(h), want)
+		if h := in.Cluster.Hosts()[i]; in.fixedRequests(h) != want {
+			t.Errorf("%s: %v, not %v", h.Name, in.fixedRequests(h), want)
 		}
 	}
 	if n2 := in.Cluster.KubeNodes[1]; in.nodes(in.Cluster.KubeNodes, false)[1].Allocatable.CPU != 16_000-310 {

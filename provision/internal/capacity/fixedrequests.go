@@ -7,14 +7,13 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// calicoAsks is what Calico's release has calico-node ask for on every host.
-var calicoAsks = Amount{CPU: 250}
+// calicoRequests are the requests of calico-node in Calico's release manifest.
+var calicoRequests = Amount{CPU: 250}
 
-// askedOfEach is what asks for a part of a host wherever other pods are: the DaemonSets
-// that it admits, and what its kubelet runs by itself. A DaemonSet of a few hosts is no
-// burden of the others.
-func (in Inputs) askedOfEach(h inventory.Host) Amount {
-	most := map[string]Amount{} // while one is rolled out there are two of a name
+// fixedRequests returns the requests that are tied to a host: those of its static pods, and of the
+// DaemonSets that it accepts.
+func (in Inputs) fixedRequests(h inventory.Host) Amount {
+	most := map[string]Amount{} // during a rollout, a DaemonSet appears twice
 	there := false
 	n := in.node(h, true)
 	for i := range in.Pods {
@@ -28,8 +27,8 @@ func (in Inputs) askedOfEach(h inventory.Host) Amount {
 		}
 	}
 	asks := in.taken(h)
-	if !there { // nor has any cluster been asked
-		asks = asks.plus(calicoAsks)
+	if !there { // no DaemonSets are known, so assume Calico's
+		asks = asks.plus(calicoRequests)
 	}
 	for _, a := range most {
 		asks = asks.plus(a)
@@ -37,8 +36,8 @@ func (in Inputs) askedOfEach(h inventory.Host) Amount {
 	return asks
 }
 
-// taken is what a host's kubelet runs by itself; on a master that is to be one, what
-// the others' do.
+// taken returns the requests of a host's static and terminating pods. For a master that has not joined, it
+// assumes the highest of the other masters.
 func (in Inputs) taken(h inventory.Host) Amount {
 	if at := in.Hosts[h.Name].Node; at != nil {
 		return at.taken()
@@ -60,8 +59,8 @@ func (n *LiveNode) taken() Amount {
 	return Amount{inventory.MilliCPU(n.Taken.CPU), inventory.Bytes(n.Taken.Memory)}
 }
 
-// node is a host as placement has it, without its room: as it runs, or as the inventory
-// has it.
+// node converts a host for package placement, without its resources. With live, the labels and taints are
+// those of its Node; otherwise those in the inventory.
 func (in Inputs) node(h inventory.Host, live bool) placement.Node {
 	n := placement.Node{Name: h.Name, Domain: h.FailureDomain, Labels: h.Labels}
 	if at := in.Hosts[h.Name].Node; live && at != nil {
@@ -71,7 +70,7 @@ func (in Inputs) node(h inventory.Host, live bool) placement.Node {
 	for _, t := range h.Taints {
 		n.Taints = append(n.Taints, placement.Taint{Key: t.Key, Value: t.Value, Effect: placement.Effect(t.Effect)})
 	}
-	if live { // what its kubelet will say of it
+	if live { // the labels that its kubelet will set
 		n.Labels = maps.Clone(h.Labels)
 		if n.Labels == nil {
 			n.Labels = map[string]string{}
