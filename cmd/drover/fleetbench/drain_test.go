@@ -90,7 +90,7 @@ func TestWhoIsHeardOfIsNotRemovedAsDead(t *testing.T) {
 	f.Host("kube-node-2").Server.Vanish(true)
 	for range 2 {
 		before := dumps(f)
-		says(t, said(t, f, 1, command...), "not removed, and nothing was touched:", "kube-node-2 is not dead: the cluster hears of it")
+		says(t, said(t, f, 1, command...), "not removed, and nothing was touched:", "kube-node-2 is still running: the cluster receives heartbeats from it")
 		if dumps(f) != before || f.Pods()["web/web-0"] != "kube-node-2" {
 			t.Error("something was changed")
 		}

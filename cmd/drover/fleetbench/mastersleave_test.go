@@ -126,14 +126,14 @@ func TestDeadMasterIsRemoved(t *testing.T) {
 	before := dumps(f)
 	for _, args := range [][]string{{"node", "remove", "kube-master-2", "--auto-approve"}, {"apply", "--prune", "kube-master-2", "--auto-approve"}, {"plan", "--prune", "kube-master-2"}} {
 		says(t, said(t, f, 69, args...), "kube-master-2 cannot be removed: removing kube-master-2 would cost the quorum: afterwards 1 of 2 members answers; quorum is 2",
-			"now 2 of 3 members answer; quorum is 2: kube-master-3 does not answer", "if it is dead for good, remove that first: `drover node remove kube-master-3 --unreachable`")
+			"now 2 of 3 members answer; quorum is 2: kube-master-3 does not answer", "if they are lost for good, remove them first: `drover node remove kube-master-3 --unreachable`")
 	}
 	says(t, said(t, f, 69, "node", "remove", "kube-master-3", "--auto-approve"), "kube-master-3 cannot be reached", "use --unreachable to proceed anyway")
 	if dumps(f) != before {
 		t.Error("something was changed")
 	}
 	says(t, said(t, f, 0, "node", "remove", "kube-master-3", "--auto-approve", "--unreachable"),
-		"kube-master-3 is removed without being reset", "its etcd, which is a member no more, is refused by the others", "2 masters are left")
+		"kube-master-3 is removed without being reset", "etcd rejects its removed member", "2 masters are left")
 	members(t, f, []string{"kube-master-1", "kube-master-2"}, "remove kube-master-3")
 	listed(t, f, "10.64.0.1", "10.64.0.2")
 

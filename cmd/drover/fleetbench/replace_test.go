@@ -24,7 +24,7 @@ func TestNodeReplacedAtItsAddress(t *testing.T) {
 	before := dumps(f)
 	says(t, said(t, f, 2, "plan", "--replace", "kube-node-2"), "~ cordon:kube-node-2", "~ drain:kube-node-2: pods: web/web-a → none",
 		"- former-node:kube-node-2", "- blocks:kube-node-2", "+ node:kube-node-2", "+ kubelet:join", "+ block:kube-node-2",
-		"the machine that was kube-node-2 is not reset (another is at 10.64.1.2): see that it does not come back with its disk")
+		"the machine that was kube-node-2 is not reset (the new machine has its address 10.64.1.2): if it boots again, both machines run as the same node")
 	if dumps(f) != before {
 		t.Error("a plan has changed something")
 	}
@@ -102,7 +102,7 @@ func TestReplacementRefuses(t *testing.T) {
 	f.Restore(begin)
 	old.Server.Vanish(true)
 	refuses(69, "kube-node-2@10.64.1.2 cannot be reached")
-	refuses(1, "the cluster still hears of kube-node-2, at 10.64.1.2, and drover cannot reach it there", "--unreachable")
+	refuses(1, "the cluster still receives heartbeats from kube-node-2, at 10.64.1.2, and drover cannot reach it there", "--unreachable")
 	old.Server.Vanish(false)
 	f.Host("kube-node-2").Server.Vanish(true)
 	refuses(69, "the machine that is to take kube-node-2's place could not be reached")
@@ -126,7 +126,7 @@ func TestDeadNodeReplacedElsewhere(t *testing.T) {
 	f.PowerOff("kube-node-1")
 	f.Supplant("kube-node-1", "10.64.9.1")
 	says(t, said(t, f, 69, "node", "replace", "kube-node-1", "--auto-approve"), "not replaced, and nothing was touched:", "kube-node-1@10.64.1.1 cannot be reached", "use --unreachable to proceed anyway")
-	says(t, said(t, f, 0, "node", "replace", "kube-node-1", "--auto-approve", "--unreachable"), "the machine that was kube-node-1 is not reset", "see that it does not come back with its disk")
+	says(t, said(t, f, 0, "node", "replace", "kube-node-1", "--auto-approve", "--unreachable"), "the machine that was kube-node-1 is not reset", "if it boots again, both machines run as the same node")
 	still(t, f, map[string]string{"kube-node-1": ""})
 	inSync(t, f)
 }

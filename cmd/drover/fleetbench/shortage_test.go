@@ -46,8 +46,8 @@ func TestEachShortageIsCaughtFirst(t *testing.T) {
 			name: "memory short without one domain", tier: 1, domains: apart,
 			settings: "capacity {\n  workload \"web\" {\n    replicas = 8\n    cpu = \"100m\"\n    memory = \"1Gi\"\n  }\n}\n",
 			want: []string{
-				"FAIL  headroom-memory\n", "declared workloads ask for 8.0 GiB; 1 of 8 declared pods find no place without failure domain esx-01, as of web: ",
-				"it asks for 1 GiB, the largest free is 544.5 MiB on kube-node-2 (threshold: 7.5 GiB without failure domain esx-01, warning above 80%)",
+				"FAIL  headroom-memory\n", "declared workloads ask for 8.0 GiB; 1 of 8 declared pods find no place without failure domain esx-01, for example web: ",
+				"it requests 1 GiB, the largest free is 544.5 MiB on kube-node-2 (threshold: 7.5 GiB without failure domain esx-01, warning above 80%)",
 			},
 		},
 		{

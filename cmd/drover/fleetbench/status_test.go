@@ -64,7 +64,7 @@ func TestStatusShowsWhatItCanSee(t *testing.T) {
 				f.PowerOff(name)
 			}
 		}, 69, []string{"\nkube-master-1  master  not known  UNREACHABLE", "\nkube-node-1    node    not known  ",
-			"the cluster \"fleet\" exists, as kube-node-1 tells, but its masters cannot be asked"}, "API: "},
+			"the cluster \"fleet\" exists according to kube-node-1, but its masters cannot be asked"}, "API: "},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.upset()

@@ -43,7 +43,7 @@ func TestNamedNodeIsAnotherMachine(t *testing.T) {
 			before := dumps(f)
 			command := []string{"node", "remove", name, "--auto-approve"}
 			says(t, said(t, f, 1, command...), "not removed, and nothing was touched:", "the machine at "+at+" belongs to no cluster, and is another than "+name+", which the cluster knows at 10.64.", "use --unreachable to proceed anyway")
-			says(t, said(t, f, 1, append(command, "--unreachable")...), name+" is not dead: the cluster hears of it")
+			says(t, said(t, f, 1, append(command, "--unreachable")...), name+" is still running: the cluster receives heartbeats from it")
 			if dumps(f) != before || f.Pods()["web/web-0"] != "kube-node-2" {
 				t.Error("something was changed")
 			}

@@ -145,7 +145,7 @@ func whatIsLeft(t *testing.T, why string, away func(*fleettest.Fleet)) {
 	f.Run(fleettest.Pod{Namespace: "web", Name: "web-a", Node: "kube-node-2", Set: "web"})
 	away(f)
 	out := said(t, f, 0, command...)
-	says(t, out, "cluster/node:kube-node-2  deleted", "kube-node-2 has no Node any more, and its machine was not looked at", why)
+	says(t, out, "cluster/node:kube-node-2  deleted", "kube-node-2 has no Node any more, and its machine was not checked", why)
 	if f.Pods()["web/web-a"] != "" {
 		t.Errorf("pods: %v", f.Pods())
 	}

@@ -13,7 +13,7 @@ func TestNameOfAMachineThatWasNotReset(t *testing.T) {
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 2})
 	f.PowerOff("kube-node-2")
 	says(t, said(t, f, 0, "node", "remove", "kube-node-2", "--unreachable", "--auto-approve"),
-		"by itself it comes back into no cluster, as its kubelet makes no Node: as long as no other machine is added under that name, for which it would speak as well")
+		"it cannot rejoin by itself, because its kubelet creates no Node. If another machine joins under that name, both would run as the same node")
 	const warned = "another machine that was kube-node-2 was removed on "
 	f.PowerOn("kube-node-2")
 	saysNot(t, said(t, f, 2, "plan"), warned)

@@ -150,7 +150,7 @@ func etcdDisk(in Inputs) []Check {
 		}
 		if root, ok := f.disk("/"); ok && (root.Mount == d.Mount || root.Source == d.Source) {
 			v.measured += ", which is the device of / as well"
-			v.fix = "give etcd's data (/var/lib/etcd) a device of its own: what others write is in the way of every commit"
+			v.fix = "give etcd's data (/var/lib/etcd) a device of its own: other writes delay every commit"
 			v.status = Warn
 		}
 		return v, true

@@ -75,10 +75,10 @@ func headroom(in Inputs, all Fits) []Check {
 			check.weight = max(0, float64(declared-left), all.Declared.unplaced(r)) + all.Running.unplaced(r)
 		}
 		if status == Fail && unseen > 0 {
-			check.Threshold += fmt.Sprintf(" (%s not looked at)", count(unseen, "host"))
+			check.Threshold += fmt.Sprintf(" (%s not checked)", count(unseen, "host"))
 			status = Warn
 		}
-		return check.judged(status, "add nodes in other failure domains, give those there are more, or declare less")
+		return check.judged(status, "add nodes in other failure domains, enlarge the existing ones, or declare smaller workloads")
 	}
 	return []Check{one(cpuOf()), one(memoryOf())}
 }
@@ -100,11 +100,11 @@ func headroomPods(in Inputs, all Fits) []Check {
 	}
 	status := Pass
 	if n > 0 {
-		check.Measured += fmt.Sprintf(", as of %s: %s", first.Workload, first.Why)
+		check.Measured += fmt.Sprintf(", for example %s: %s", first.Workload, first.Why)
 		status = Fail
 	}
 	if status == Fail && fit.unseen > 0 {
-		check.Threshold += fmt.Sprintf(" (%s not looked at)", count(fit.unseen, "host"))
+		check.Threshold += fmt.Sprintf(" (%s not checked)", count(fit.unseen, "host"))
 		status = Warn
 	}
 	return []Check{check.judged(status, "add nodes in other failure domains, or raise kubelet { max_pods = … }")}
@@ -167,16 +167,16 @@ func (f Fits) without(of resourceOf, none bool) (worst Status, text string) {
 		switch {
 		case n > 0:
 			worst = Fail
-			text += fmt.Sprintf("; %d of %d %s find no place %s, as of %s: %s", n, r.Wanted, fit.pods(), where, first.Workload, first.Why)
+			text += fmt.Sprintf("; %d of %d %s find no place %s, for example %s: %s", n, r.Wanted, fit.pods(), where, first.Workload, first.Why)
 		case pinned > 0 && none:
 			worst = Fail
-			text += fmt.Sprintf("; %d of %d %s find no place %s, as of %s: %s", pinned, r.Wanted, fit.pods(), where, bound.Workload, bound.Why)
+			text += fmt.Sprintf("; %d of %d %s find no place %s, for example %s: %s", pinned, r.Wanted, fit.pods(), where, bound.Workload, bound.Why)
 		case pinned > 0 && fit == f.Running: // may be intended, as for pods with local data
 			worst = worse(worst, Warn)
-			text += fmt.Sprintf("; %d of %d %s may be nowhere else %s, as of %s: %s", pinned, r.Wanted, fit.pods(), where, bound.Workload, bound.Why)
+			text += fmt.Sprintf("; %d of %d %s can run on no other node %s, for example %s: %s", pinned, r.Wanted, fit.pods(), where, bound.Workload, bound.Why)
 		case r.Placed < r.Wanted && missing(r) == 0 && fit.scarcer() == of.id:
 			worst = worse(worst, Warn)
-			text += fmt.Sprintf("; %d %s find places only just %s", r.Wanted, fit.pods(), where)
+			text += fmt.Sprintf("; %d %s barely fit %s", r.Wanted, fit.pods(), where)
 		}
 	}
 	return worst, text

@@ -69,7 +69,7 @@ func tier0Rules() []Rule {
 			Source:  "etcd: a quorum is more than half of the members",
 			Example: "3 masters, 2 of them on esx-01: 2 > ⌊2 / 2⌋ = 1: FAIL",
 		}, {
-			ID: "failure-domains", Judges: "that it is known where nodes are, while failure domains may be lost",
+			ID: "failure-domains", Judges: "that every node has a failure domain, if losses must be tolerated",
 			Formula: "nodes without failure_domain, while failure domains may be lost", Threshold: "WARN above 0",
 			Source:  "drover: capacity.tolerate",
 			Example: "1 of 12 nodes without a failure domain: 1 > 0: WARN",
@@ -79,7 +79,7 @@ func tier0Rules() []Rule {
 			Source:  kubeadm,
 			Example: "a /29 has 2^3 = 8 addresses: 8 < 10: FAIL",
 		}, {
-			ID: "pod-blocks", Judges: "that the pod network has a block for all that hosts may run",
+			ID: "pod-blocks", Judges: "that the pod network has enough address blocks for all hosts at max_pods",
 			Formula: "Σ ⌈max_pods / 2^(32 − block_size)⌉ ≤ 2^(block_size − prefix length)", Threshold: "FAIL above, WARN above four fifths",
 			Source:  calicoIPAM + "; " + margin,
 			Example: "9 hosts with 110 pods on /26: 9 × ⌈110 / 64⌉ = 18 > 16 blocks of a /22: FAIL",
@@ -129,7 +129,7 @@ func tier0Rules() []Rule {
 			Source:  "one address per pod; " + margin,
 			Example: "255 replicas + 2 of CoreDNS: 257 > 256 of a /24: FAIL",
 		}, {
-			ID: "workload-pods", Judges: "that every declared pod finds a place when the largest failure domains are lost that may be",
+			ID: "workload-pods", Judges: "that every declared pod fits after the tolerated loss of the largest failure domains",
 			Formula: "Σ replicas + coredns.replicas ≤ Σ (max_pods − 1) of untainted hosts outside of the largest failure domains that may be lost", Threshold: "FAIL above, WARN above four fifths",
 			Source:  "the inventory's max_pods and tolerate; " + margin,
 			Example: "3 nodes with 110 pods in 3 domains, 1 may be lost: 217 + 2 > 2 × 109 = 218: FAIL",

@@ -3,9 +3,9 @@ package capacity
 func tier1Rules() []Rule {
 	return []Rule{
 		{
-			ID: "facts-missing", Tier: 1, Judges: "that every host could be asked what it is",
+			ID: "facts-missing", Tier: 1, Judges: "that the facts of every host could be collected",
 			Formula: "hosts that could not be asked", Threshold: "WARN above 0",
-			Source:  "drover: what was not looked at is not well for that",
+			Source:  "drover: a host that was not checked does not count as healthy",
 			Example: "1 of 15 hosts does not answer: 1 > 0: WARN",
 		}, {
 			ID: "master-cpu", Tier: 1, Judges: "the cores of a master, for the nodes there will be",
@@ -25,7 +25,7 @@ func tier1Rules() []Rule {
 		}, {
 			ID: "node-allocatable", Tier: 1, Judges: "that a host has room for more than what runs on every host",
 			Formula: "capacity − kubeReserved − systemReserved − evictionHard − what DaemonSets that it admits and its static pods ask for > 0", Threshold: "FAIL at 0 and below",
-			Source:  "Kubernetes: node allocatable; the inventory's reservation (none: what is said of the kubelet); Calico's release asks for 250m on every host",
+			Source:  "Kubernetes: node allocatable; the inventory's reservation (or else its kubelet settings); Calico's release asks for 250m on every host",
 			Example: "2 GiB, of which 2 GiB are reserved and 100 MiB evict: −100 MiB: FAIL",
 		}, {
 			ID: "workload-fits", Tier: 1, Judges: "that some host can take one pod of a workload, and all hosts all of them",
@@ -33,17 +33,17 @@ func tier1Rules() []Rule {
 			Source:  "kube-scheduler: a pod runs on one node; its filters and scores",
 			Example: "a pod asks for 8 CPU, the largest host has 7.75 left: 0 hosts: FAIL",
 		}, {
-			ID: "headroom-cpu", Tier: 1, Judges: "that what is left of CPU holds all pods when those failure domains are lost that may be and leave the least",
-			Formula: "Σ declared ≤ Σ (allocatable − DaemonSets) of untainted hosts outside of them, and each pod, declared or running, placed as kube-scheduler would", Threshold: "FAIL above and where a pod finds no place for want of it, or of any host for it, WARN above 80%, of what runs as well, and where pods find places only just",
+			ID: "headroom-cpu", Tier: 1, Judges: "that the remaining CPU suffices for all pods after the worst tolerated loss of failure domains",
+			Formula: "Σ declared ≤ Σ (allocatable − DaemonSets) of untainted hosts outside of them, and each pod, declared or running, placed as kube-scheduler would", Threshold: "FAIL above, or if a pod lacks this resource or a host that accepts it; WARN if declared or running pods request over 80%, or barely fit",
 			Source:  "kube-scheduler: its sums, filters and scores; the inventory's tolerate; " + margin,
 			Example: "3 nodes of 4 CPU in 3 domains, 1 may be lost: 8 > 2 × 3.75 = 7.5: FAIL",
 		}, {
-			ID: "headroom-memory", Tier: 1, Judges: "that what is left of memory holds all pods when those failure domains are lost that may be and leave the least",
-			Formula: "Σ declared ≤ Σ (allocatable − DaemonSets) of untainted hosts outside of them, and each pod, declared or running, placed as kube-scheduler would", Threshold: "FAIL above and where a pod finds no place for want of it, or of any host for it, WARN above 80%, of what runs as well, and where pods find places only just",
+			ID: "headroom-memory", Tier: 1, Judges: "that the remaining memory suffices for all pods after the worst tolerated loss of failure domains",
+			Formula: "Σ declared ≤ Σ (allocatable − DaemonSets) of untainted hosts outside of them, and each pod, declared or running, placed as kube-scheduler would", Threshold: "FAIL above, or if a pod lacks this resource or a host that accepts it; WARN if declared or running pods request over 80%, or barely fit",
 			Source:  "kube-scheduler: its sums, filters and scores; the inventory's tolerate; " + margin,
 			Example: "3 nodes of 8 GiB in 3 domains, 1 may be lost: 16 GiB > 2 × 7.9 GiB: FAIL",
 		}, {
-			ID: "headroom-pods", Tier: 1, Judges: "that max_pods of what is left bears all pods that run when those failure domains are lost that may be and leave the least",
+			ID: "headroom-pods", Tier: 1, Judges: "that max_pods of the remaining hosts suffices for all running pods after the worst tolerated loss of failure domains",
 			Formula: "running pods, placed as kube-scheduler would, that find no place as hosts have max_pods already", Threshold: "FAIL above 0",
 			Source:  "kube-scheduler: its filters; the inventory's max_pods and tolerate",
 			Example: "3 nodes of 110 pods in 3 domains, 1 may be lost, and 221 pods run: 221 − 2 × 110 = 1: FAIL",
@@ -73,7 +73,7 @@ func tier1Rules() []Rule {
 			Source:  "Calico: without encapsulation pods have their host's",
 			Example: "MTU 1500, the others have 9000: WARN",
 		}, {
-			ID: "node-conntrack", Tier: 1, Judges: "the kernel's limit of connections, where kube-proxy was told to leave it",
+			ID: "node-conntrack", Tier: 1, Judges: "the kernel's limit of connections, if kube-proxy is configured not to set it",
 			Formula: "nf_conntrack_max ≥ max(32768 × cores, 131072)", Threshold: "WARN below",
 			Source:  "kube-proxy: conntrack.maxPerCore and conntrack.min",
 			Example: "65536 entries with 4 cores: 65536 < 131072: WARN",

@@ -102,14 +102,14 @@ func workloadFits(in Inputs, all Fits) []Check {
 		}
 		switch {
 		case (fits == 0 || found.Missing > 0) && unseen > 0:
-			check.Measured += fmt.Sprintf(" (%s not looked at)", count(unseen, "host"))
+			check.Measured += fmt.Sprintf(" (%s not checked)", count(unseen, "host"))
 			status = Warn
 		case fits == 0 || found.Missing > 0:
 			status = Fail
 		case len(domains) <= in.Cluster.Capacity.Tolerate && unseen == 0:
 			status = Warn
 		}
-		checks = append(checks, check.judged(status, "declare smaller pods, or give more hosts, in other failure domains, what one takes"))
+		checks = append(checks, check.judged(status, "declare smaller pods, or add large enough hosts in other failure domains"))
 	}
 	return checks
 }

@@ -64,7 +64,7 @@ func from(n, warn, fail float64) Status {
 // unmeasured turns the result into a warning that the measurement failed.
 func (v verdict) unmeasured(why string) verdict {
 	v.status, v.measured = Warn, "not measured: "+why
-	v.fix = "see why it could not be measured, then judge again"
+	v.fix = "see why it could not be measured, then run the check again"
 	return v
 }
 
@@ -94,7 +94,7 @@ func masterRTT(c *inventory.Cluster) judge {
 			status:    from(ms(m.RTT), warn, fail),
 			measured:  fmt.Sprintf("99%% of %d packets took at most %s ms to %s and back", m.Sent-m.Lost, figure(ms(m.RTT)), m.Peer),
 			threshold: fmt.Sprintf("less than %s ms, FAIL from %s ms", figure(warn), figure(fail)),
-			fix:       "bring the masters nearer to each other, or look what is in the way (mtr)",
+			fix:       "bring the masters nearer to each other, or find the slow hop with mtr",
 			near:      -ms(m.RTT),
 		}
 		if m.Lost > 0 {
@@ -122,9 +122,9 @@ func hostClock(c *inventory.Cluster) judge {
 		certain := max(0, (m.ClockOffset.Abs() - m.ClockError).Seconds())
 		return verdict{
 			status:    grade(certain, warn, certain),
-			measured:  fmt.Sprintf("%s ± %s s from the clock here", figure(m.ClockOffset.Seconds()), figure(m.ClockError.Seconds())),
+			measured:  fmt.Sprintf("%s ± %s s from the local clock", figure(m.ClockOffset.Seconds()), figure(m.ClockError.Seconds())),
 			threshold: figure(warn) + " s",
-			fix:       "have it keep the time: `timedatectl set-ntp true`, or look why `chronyc tracking` is not well",
+			fix:       "synchronize its clock: run `timedatectl set-ntp true`, or check `chronyc tracking`",
 			near:      -certain,
 		}, m.ClockSeen
 	}
@@ -138,7 +138,7 @@ func hostSteal(c *inventory.Cluster) judge {
 			status:    grade(m.Steal, warn, m.Steal),
 			measured:  figure(m.Steal) + "% of its processors went to others",
 			threshold: figure(warn) + "%",
-			fix:       "give the machine processors of its own on the hypervisor, or fewer neighbours",
+			fix:       "give the machine dedicated processors, or move other guests off its hypervisor",
 			near:      -m.Steal,
 		}, m.StealSeen
 	}
@@ -158,7 +158,7 @@ func tier2Rules() []Rule {
 			Example: "99% of 20 packets took at most 62 ms: 62 ≥ 50: FAIL",
 		}, {
 			ID: "host-clock", Tier: 2, Judges: "a host's clock",
-			Formula: "|offset from the clock here| − the error of that", Threshold: "WARN above 1 s",
+			Formula: "|offset from the local clock| − the error of that", Threshold: "WARN above 1 s",
 			Source:  "etcd warns of peers' clocks above 1 s",
 			Example: "2.5 ± 0.5 s: 2 > 1: WARN",
 		}, {

@@ -48,7 +48,7 @@ func Waive(checks []Check, c *inventory.Cluster, now time.Time, judged func(id s
 			notes = append(notes, diag.Problem{
 				Code: CodeExpired, At: w.Where.At("expires").Ptr(), Severity: diag.Warning,
 				Summary: fmt.Sprintf("%s is not waived any more: its waiver expired on %s, and it is still a %s", w.Check, w.Expires, worst),
-				Fix:     "mend what it waived, or give it another day: expires",
+				Fix:     "fix the finding, or set expires to a later date",
 			})
 		case w.Expires.Over(now):
 			notes = append(notes, diag.Problem{

@@ -52,7 +52,7 @@ func TestWhatIf(t *testing.T) {
 		},
 		{
 			"30 CPU on 2 × 15.75, and on 1 ×", roomy(abc(), 3, declares(web(30, 1000, testMiB))), WhatIf{Remove: []string{"n3"}},
-			"headroom-cpu", Warn, Fail, "declared workloads ask for 30 CPU; 15 of 30 declared pods find no place without failure domain a, as of web: no node left has CPU for it: it asks for 1, the largest free is 750m on n2", "n3 removed",
+			"headroom-cpu", Warn, Fail, "declared workloads ask for 30 CPU; 15 of 30 declared pods find no place without failure domain a, for example web: no node left has CPU for it: it requests 1, the largest free is 750m on n2", "n3 removed",
 		},
 		{
 			"3 masters, and 2", roomy(abc(), 1), WhatIf{Remove: []string{"m3"}}, "master-count", Pass, Fail, "2 masters, 0 may fail", "m3 removed",
@@ -78,7 +78,7 @@ func TestWhatIf(t *testing.T) {
 		},
 		{
 			"two are lost where one may be", roomy(abc(), 3, declares(web(20, 1000, testMiB))), WhatIf{Lose: []string{"b", "c"}},
-			"headroom-cpu", Pass, Fail, "declared workloads ask for 20 CPU; 5 of 20 declared pods find no place on all hosts, as of web: no node left has CPU for it: it asks for 1, the largest free is 750m on n1", "failure domains b, c lost: 4 hosts down",
+			"headroom-cpu", Pass, Fail, "declared workloads ask for 20 CPU; 5 of 20 declared pods find no place on all hosts, for example web: no node left has CPU for it: it requests 1, the largest free is 750m on n1", "failure domains b, c lost: 4 hosts down",
 		},
 		{
 			"1 of 3 masters is lost, and 2", roomy(abc(), 1), WhatIf{Lose: []string{"a", "c"}}, "quorum-domain", Pass, Fail,
@@ -94,7 +94,7 @@ func TestWhatIf(t *testing.T) {
 		},
 		{
 			"nothing declared, and 40 CPU on 2 × 15.75", roomy(abc(), 3), WhatIf{Workloads: []inventory.Workload{web(40, 1000, testMiB)}},
-			"headroom-cpu", "", Fail, "declared workloads ask for 40 CPU; 10 of 40 declared pods find no place without failure domain a, as of web: no node left has CPU for it: it asks for 1, the largest free is 750m on n2",
+			"headroom-cpu", "", Fail, "declared workloads ask for 40 CPU; 10 of 40 declared pods find no place without failure domain a, for example web: no node left has CPU for it: it requests 1, the largest free is 750m on n2",
 			"workload web declared: 40 pods of 1 CPU and 1.0 MiB",
 		},
 		{
@@ -103,11 +103,11 @@ func TestWhatIf(t *testing.T) {
 		},
 		{
 			"21 pods × 1.5, rounded up", roomy(abc(), 3, declares(web(21, 1000, testMiB))), WhatIf{Grow: 1.5}, "headroom-cpu", Pass, Fail,
-			"declared workloads ask for 32 CPU; 2 of 32 declared pods find no place without failure domain a, as of web: no node left has CPU for it: it asks for 1, the largest free is 750m on n2", "1.5 times the pods that are declared, and that run",
+			"declared workloads ask for 32 CPU; 2 of 32 declared pods find no place without failure domain a, for example web: no node left has CPU for it: it requests 1, the largest free is 750m on n2", "1.5 times the pods that are declared, and that run",
 		},
 		{
 			"what runs grows as well", roomy(abc(), 3, runningPods3(10_500, "n3")), WhatIf{Grow: 1.5}, "headroom-cpu", Pass, Fail,
-			"running pods ask for 31.5 CPU; 1 of 3 running pods find no place without failure domain a, as of ns/web: no node left has CPU for it: it asks for 10500m, the largest free is 5500m on n2", "1.5 times the pods that are declared, and that run",
+			"running pods ask for 31.5 CPU; 1 of 3 running pods find no place without failure domain a, for example ns/web: no node left has CPU for it: it requests 10500m, the largest free is 5500m on n2", "1.5 times the pods that are declared, and that run",
 		},
 		{
 			"1000 pods × 1.005, which is not rounded away", roomy(abc(), 3, declares(web(1000, 10, testMiB))), WhatIf{Grow: 1.005}, "cluster-pods", Pass, Pass,

@@ -46,7 +46,7 @@ func Scope() facts.Scope {
 type UnreachedMastersError struct{ Masters []string }
 
 func (e *UnreachedMastersError) Error() string {
-	return fmt.Sprintf("no cluster is known on the masters that were reached, and %s could not be: a cluster is begun only when every master it names was asked, because one that is away may be part of one that exists",
+	return fmt.Sprintf("no cluster is known on the masters that were reached, and %s could not be reached. A new cluster needs all masters, because an unreachable one may belong to an existing cluster",
 		strings.Join(e.Masters, ", "))
 }
 
@@ -63,7 +63,7 @@ func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
 	case v.noted:
 		return Result{Existing, v.caHolder}, nil
 	case len(notes) > 0 && len(v.unreached) > 0:
-		return Result{}, fmt.Errorf("the cluster %q exists, as %s tells, but its masters cannot be asked: %s could not be reached",
+		return Result{}, fmt.Errorf("the cluster %q exists according to %s, but its masters cannot be asked: %s could not be reached",
 			c.Name, slices.Sorted(maps.Keys(notes))[0], all(v.unreached))
 	case len(notes) > 0:
 		return Result{}, fmt.Errorf("%s belong to a cluster %q, but no master named here does: is the list of masters right? "+

@@ -106,9 +106,9 @@ func TestOneClusterNeverTwo(t *testing.T) {
 		{name: "killed with one member noted", masters: [3]host{begun, member, begun}, want: Result{Existing, "m1"}},
 
 		{name: "a master away at the beginning", masters: [3]host{{}, {away: true}, {}},
-			err: "no cluster is known on the masters that were reached, and m2 could not be: a cluster is begun only when every master it names was asked, because one that is away may be part of one that exists"},
+			err: "no cluster is known on the masters that were reached, and m2 could not be reached. A new cluster needs all masters, because an unreachable one may belong to an existing cluster"},
 		{name: "the masters of the cluster away", masters: [3]host{{}, {away: true}, {away: true}}, node: host{note: "A"},
-			err: `the cluster "c" exists, as node tells, but its masters cannot be asked: m2, m3 could not be reached`},
+			err: `the cluster "c" exists according to node, but its masters cannot be asked: m2, m3 could not be reached`},
 		{name: "another cluster's list of masters", node: host{note: "A"},
 			err: `node belong to a cluster "c", but no master named here does: is the list of masters right? ` +
 				"If they lost their disks, see `drover help recovery`"},

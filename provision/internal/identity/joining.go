@@ -125,7 +125,7 @@ func former(h inventory.Host, snap facts.Snapshot, m etcd.Member, noted bool) (*
 	return nil, &diag.Problem{
 		Code:    "machine-not-empty",
 		Summary: fmt.Sprintf("the machine at %s is to take %s's place, and %s", h.Address, h.Name, what),
-		Detail:  "What a machine was before is not used again: who replaces a master begins empty.",
+		Detail:  "drover reuses no earlier state: the machine that replaces a master must be empty.",
 		Fix:     fmt.Sprintf("run `drover reset %s`, which takes its etcd out of the cluster as well, and `drover node replace %[1]s` again", h.Name),
 	}
 }

@@ -73,7 +73,7 @@ func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Mem
 	case moved && m.Etcd:
 		return &diag.Problem{
 			Summary: fmt.Sprintf("etcd knows %s at %s, and the inventory has it at %s", h.Name, m.Address, h.Address),
-			Detail:  "drover has no verb that moves a master to another address: etcd's members find each other by it.",
+			Detail:  "drover cannot move a master to another address: etcd's members find each other by it.",
 			Fix:     back,
 		}
 	// A run that was killed at the bootstrap leaves data, but no note yet.
@@ -90,7 +90,7 @@ const machineReplaced = "machine-replaced"
 func emptyMemberProblem(h inventory.Host) *diag.Problem {
 	return &diag.Problem{
 		Summary: fmt.Sprintf("%s belongs to no cluster, but etcd has a member of that name", h.Name),
-		Detail:  "It is another machine, or lost its disk. Begun anew under that name, it would lack what the member has confirmed.",
+		Detail:  "It is another machine, or lost its disk. If its etcd started under that name, it would lack writes that the member has acknowledged.",
 		Fix:     fmt.Sprintf("to let it take the member's place, use `drover node replace %s`; if it is not the machine you mean, correct its address", h.Name),
 	}
 }

@@ -52,14 +52,14 @@ func TestAMachineDoesNotBecomeAMemberByItsName(t *testing.T) {
 			want: `c.hcl:11:30: error: etcd knows m1 at 10.90.0.11, and the inventory has it at 10.90.0.99
   11 | kube_master "m1" { address = "10.90.0.99" }
      |                              ^^^^^^^^^^^^
-  drover has no verb that moves a master to another address: etcd's members find each other by it.
+  drover cannot move a master to another address: etcd's members find each other by it.
   fix: set its address back to 10.90.0.11; to put another machine in its place, use ` + "`drover node replace m1`" + `
 `},
 		"a master that was made anew": {change: func(s map[string]facts.Snapshot) { s["m1"] = bare },
 			want: `c.hcl:11:30: error: m1 belongs to no cluster, but etcd has a member of that name
   11 | kube_master "m1" { address = "10.90.0.11" }
      |                              ^^^^^^^^^^^^
-  It is another machine, or lost its disk. Begun anew under that name, it would lack what the member has confirmed.
+  It is another machine, or lost its disk. If its etcd started under that name, it would lack writes that the member has acknowledged.
   fix: to let it take the member's place, use ` + "`drover node replace m1`" + `; if it is not the machine you mean, correct its address
 `},
 		"a master of a bootstrap that was killed": {change: func(s map[string]facts.Snapshot) {

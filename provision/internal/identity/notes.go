@@ -36,7 +36,7 @@ func readNotes(c *inventory.Cluster, seen map[string]facts.Snapshot) (map[string
 			problems = append(problems, diag.Problem{
 				Code: "another-host", Host: h.Name, At: h.Where.At("address").Ptr(),
 				Summary: fmt.Sprintf("the machine at %s is %s of this cluster, and the inventory calls it %s", h.Address, n.Host, h.Name),
-				Detail:  "drover has no verb that renames a host: its Node, its certificates and its address blocks go by its name.",
+				Detail:  "drover cannot rename a host: its Node, its certificates and its address blocks go by its name.",
 				Fix:     fmt.Sprintf("check the host's address, or call it %s again", n.Host),
 			})
 		}

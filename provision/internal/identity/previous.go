@@ -25,7 +25,7 @@ func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains 
 		return false, &diag.Problem{
 			Code: "machine-not-empty", Host: h.Name, At: h.Where.At("address").Ptr(),
 			Summary: fmt.Sprintf("the machine at %s is to take %s's place, and holds the credentials of a kubelet", h.Address, h.Name),
-			Detail:  "What a machine was before is not used again: who replaces a node begins empty.",
+			Detail:  "drover reuses no earlier state: the machine that replaces a node must be empty.",
 			Fix:     fmt.Sprintf("remove what is there, /var/lib/kubelet above all, and run `drover node replace %s` again", h.Name),
 		}
 	case joined: // it joined in an interrupted run, which has not written its note yet

@@ -52,7 +52,7 @@ func changed(c *inventory.Cluster, notes map[string]membership.Note, want member
 			Code: "setting-disputed", At: want.At.Ptr(),
 			Summary: fmt.Sprintf("the hosts do not agree on the cluster's %s: %s", want.Name, strings.Join(words, ", ")),
 			Detail:  fmt.Sprintf("Each host notes it in %s when it becomes a member, and a cluster has one only.", membership.Path),
-			Fix:     "find out which host is not what drover made of it: correct its note, or run `drover reset HOST` and add it again",
+			Fix:     "find the host whose note was changed: correct its note, or run `drover reset HOST` and add it again",
 		}
 	case len(values) == 1 && values[0] != want.Form(want.Value):
 		return &diag.Problem{

@@ -144,20 +144,20 @@ func TestChangesWithoutAVerbAreRefused(t *testing.T) {
   4 |   pod_cidr     = "10.100.0.0/16"
     |                  ^^^^^^^^^^^^^^^
   Each host notes it in /var/lib/drover/cluster.drover when it becomes a member, and a cluster has one only.
-  fix: find out which host is not what drover made of it: correct its note, or run ` + "`drover reset HOST`" + ` and add it again
+  fix: find the host whose note was changed: correct its note, or run ` + "`drover reset HOST`" + ` and add it again
 `},
 		"two fragments with each other's address": {inventory: []string{"10.90.0.21", "10.90.0.22", "10.90.0.22", "10.90.0.21"},
 			notes: func(n map[string]membership.Note) { n["n1"], n["n2"] = n["n2"], n["n1"] },
 			want: `c.hcl:12:28: error: the machine at 10.90.0.22 is n2 of this cluster, and the inventory calls it n1
   12 | kube_node "n1" { address = "10.90.0.22" }
      |                            ^^^^^^^^^^^^
-  drover has no verb that renames a host: its Node, its certificates and its address blocks go by its name.
+  drover cannot rename a host: its Node, its certificates and its address blocks go by its name.
   fix: check the host's address, or call it n2 again
 
 c.hcl:13:28: error: the machine at 10.90.0.21 is n1 of this cluster, and the inventory calls it n2
   13 | kube_node "n2" { address = "10.90.0.21" }
      |                            ^^^^^^^^^^^^
-  drover has no verb that renames a host: its Node, its certificates and its address blocks go by its name.
+  drover cannot rename a host: its Node, its certificates and its address blocks go by its name.
   fix: check the host's address, or call it n1 again
 `},
 	} {

@@ -46,11 +46,11 @@ func TestIdentical(t *testing.T) {
 		why       string
 	}{
 		{"3 × ⌊4000 / 900⌋ = 12 by CPU", same(3, 3, big), []Workload{web(20, 900, gib)}, 12, ShortCPU,
-			"no node left has CPU for it: it asks for 900m, the largest free is 400m on n1"},
+			"no node left has CPU for it: it requests 900m, the largest free is 400m on n1"},
 		{"3 × ⌊16 / 5⌋ = 9 by memory", same(3, 3, big), []Workload{web(20, 100, 5*gib)}, 9, ShortMemory,
-			"no node left has memory for it: it asks for 5 GiB, the largest free is 1 GiB on n1"},
+			"no node left has memory for it: it requests 5 GiB, the largest free is 1 GiB on n1"},
 		{"3 × 110 pods that ask for nothing", same(3, 3, big), []Workload{web(400, 0, 0)}, 330, ShortPods,
-			"none of the 3 nodes it may be on may have more pods"},
+			"none of the 3 nodes that accept it is below max_pods"},
 		{"3 × ⌊(4000 − 500) / 900⌋ = 9 beside a DaemonSet", same(3, 3, big),
 			[]Workload{web(20, 900, gib), {Name: "agent", DaemonSet: true, Requests: Resources{CPU: 500}}}, 9, ShortCPU, ""},
 		{"2 × 4 where a third is tainted", with(same(3, 3, big), 0, func(n *Node) { n.Taints = []Taint{taint} }), []Workload{web(20, 900, gib)}, 8, ShortCPU, ""},
@@ -62,9 +62,9 @@ func TestIdentical(t *testing.T) {
 			[]Workload{{Name: "web", Replicas: 20, Requests: Resources{CPU: 900}, NodeSelector: map[string]string{"tier": "web"}}}, 4, ShortCPU, ""},
 		{"1 × 4 on the host named", same(3, 3, big),
 			[]Workload{{Name: "web", Replicas: 20, Requests: Resources{CPU: 900}, NodeSelector: map[string]string{LabelHost: "n2"}}}, 4, ShortCPU,
-			"no node left has CPU for it: it asks for 900m, the largest free is 400m on n2"},
+			"no node left has CPU for it: it requests 900m, the largest free is 400m on n2"},
 		{"0 where none has the label", same(3, 3, big),
-			[]Workload{{Name: "web", Replicas: 2, NodeSelector: map[string]string{"tier": "web"}}}, 0, ShortNode, "none of the 3 nodes has the labels it asks for"},
+			[]Workload{{Name: "web", Replicas: 2, NodeSelector: map[string]string{"tier": "web"}}}, 0, ShortNode, "none of the 3 nodes has the labels that it selects"},
 		{"0 where all are tainted", with(same(1, 1, big), 0, func(n *Node) { n.Taints = []Taint{{"gpu", "", NoExecute}} }), []Workload{web(1, 1, 1)}, 0, ShortNode,
 			"it tolerates the taints of none of the 1 node that have its labels"},
 		{"0 on no node", nil, []Workload{web(1, 1, 1)}, 0, ShortNode, "there is no node"},
@@ -115,7 +115,7 @@ func TestDaemonSet(t *testing.T) {
 	nodes[2].Allocatable.CPU = 100
 	r := Place(nodes, []Workload{{Name: "agent", DaemonSet: true, Requests: Resources{CPU: 200}}}).Result()
 	want := Outcome{Workload: "agent", DaemonSet: true, Placed: 2, Missing: 1, Short: ShortCPU, On: map[string]int{"n1": 1, "n4": 1},
-		Why: "no node left has CPU for it: it asks for 200m, the largest free is 100m on n3"}
+		Why: "no node left has CPU for it: it requests 200m, the largest free is 100m on n3"}
 	if diff := cmp.Diff(want, r.Workloads[0]); diff != "" || r.Fits() {
 		t.Errorf("fits %t: %s", r.Fits(), diff)
 	}

@@ -38,10 +38,10 @@ func (s *state) why(i int) (Shortage, string) {
 	}
 	noCPU, noMemory := w.Requests.CPU > 0 && w.Requests.CPU > most.CPU, w.Requests.Memory > 0 && w.Requests.Memory > most.Memory
 	cpu := func() string {
-		return fmt.Sprintf("CPU for it: it asks for %s, the largest free is %s on %s", Cores(w.Requests.CPU), Cores(most.CPU), s.nodes[cpuAt].Name)
+		return fmt.Sprintf("CPU for it: it requests %s, the largest free is %s on %s", Cores(w.Requests.CPU), Cores(most.CPU), s.nodes[cpuAt].Name)
 	}
 	memory := func() string {
-		return fmt.Sprintf("memory for it: it asks for %s, the largest free is %s on %s", Size(w.Requests.Memory), Size(most.Memory), s.nodes[memoryAt].Name)
+		return fmt.Sprintf("memory for it: it requests %s, the largest free is %s on %s", Size(w.Requests.Memory), Size(most.Memory), s.nodes[memoryAt].Name)
 	}
 	switch {
 	case may == 0:
@@ -51,7 +51,7 @@ func (s *state) why(i int) (Shortage, string) {
 	case lackExtended > 0:
 		return ShortExtended, "no node left has enough of " + strings.Join(sorted(w.Extended), " and ")
 	case most.Pods == 0:
-		return ShortPods, fmt.Sprintf("none of the %s it may be on may have more pods", nodes(may))
+		return ShortPods, fmt.Sprintf("none of the %s that accept it is below max_pods", nodes(may))
 	case noCPU && noMemory:
 		return ShortMemory, "no node left has " + memory() + "; nor " + cpu()
 	case noCPU:
@@ -75,7 +75,7 @@ func (s *state) whyNowhere(w *work) string {
 	case len(s.order) == 0:
 		return "there is no node"
 	case selected == 0:
-		return fmt.Sprintf("none of the %s has the labels it asks for", nodes(len(s.order)))
+		return fmt.Sprintf("none of the %s has the labels that it selects", nodes(len(s.order)))
 	}
 	return fmt.Sprintf("it tolerates the taints of none of the %s that have its labels", nodes(selected))
 }

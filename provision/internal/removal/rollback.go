@@ -87,7 +87,7 @@ func (l Leaving) Rollback(ctx context.Context, access *cluster.Client, begun boo
 	}
 	switch {
 	case err != nil:
-		return fmt.Sprintf("%s %s, and how it is left could not be looked at: %v%s", l.Name, not, err, failed)
+		return fmt.Sprintf("%s %s, and its state could not be read: %v%s", l.Name, not, err, failed)
 	case !left.Exists:
 		return ""
 	case len(left.Kept) == 0:

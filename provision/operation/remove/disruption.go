@@ -45,11 +45,11 @@ func (r *removing) unreachable() (out diag.Problems, alive []string) {
 
 // stillRunning returns the refusal to remove an unreachable node that still sends heartbeats.
 func stillRunning(name string, why error) string {
-	text := fmt.Sprintf("%s is not dead: the cluster hears of it, and its kubelet, its keys and what Calico made would stay in use there", name)
+	text := fmt.Sprintf("%s is still running: the cluster receives heartbeats from it, and its kubelet, keys and Calico routes would stay in use", name)
 	if why != nil {
 		text += fmt.Sprintf(" (%v)", why)
 	}
-	return text + ". Make it reachable, so that it is reset; or power it off, and wait until its Node is not heard of"
+	return text + ". Make it reachable so that drover can reset it, or power it off and wait until its Node is not Ready"
 }
 
 // noRoom returns a problem if the pods of the nodes do not fit elsewhere, or if no node would be left to
@@ -61,7 +61,7 @@ func (r *removing) noRoom(names []string) diag.Problems {
 	load := r.in.Observed.API.Load
 	var out diag.Problems
 	if missing := load.WithoutRoom(names...); len(missing) > 0 {
-		text := "by what they ask for, these pods would find no room: " + listing.Short(missing, 10)
+		text := "by their requests, these pods would find no room: " + listing.Short(missing, 10)
 		out = append(out, diag.Problem{Summary: text, Override: "--without-room"})
 	}
 	announces := func(n removal.Node) bool { return !n.Master && !n.Ended }

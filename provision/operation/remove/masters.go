@@ -74,7 +74,7 @@ func (r *removing) checkMasters() error {
 	all := strings.Join(names, ", ")
 	status, members := r.in.Observed.Etcd.Status, r.in.Observed.Etcd.Members
 	if err := r.in.Observed.Etcd.Disputed; err != nil {
-		return fmt.Errorf("%s cannot be removed: etcd's members are not agreed on, so none can be taken away: %w", all, err)
+		return fmt.Errorf("%s cannot be removed: no quorum of etcd confirms its member list: %w", all, err)
 	}
 	for i := range r.p.Leaving {
 		if n := &r.p.Leaving[i]; n.Master {
@@ -123,7 +123,7 @@ func (r *removing) refuseLeaving(all string, status etcd.Status) error {
 
 // lastMasterError returns the refusal to remove the last master.
 func lastMasterError(all string) error {
-	return fmt.Errorf("%s cannot be removed: no other master is left, and the cluster is what its etcd holds\n  fix: have another master join first, or end the whole cluster with `drover reset`", all)
+	return fmt.Errorf("%s cannot be removed: no other master is left, and its etcd holds all data of the cluster\n  fix: have another master join first, or end the whole cluster with `drover reset`", all)
 }
 
 // quorumError returns the refusal of a removal that would cost etcd its quorum.
@@ -139,7 +139,7 @@ func (r *removing) quorumError(all string, status etcd.Status, err error) error 
 	}
 	fix := "remove fewer at once"
 	if len(silent) > 0 {
-		fix = fmt.Sprintf("bring back who does not answer, or, if it is dead for good, remove that first: `drover node remove %s --unreachable`", strings.Join(silent, " "))
+		fix = fmt.Sprintf("bring back the members that do not answer or, if they are lost for good, remove them first: `drover node remove %s --unreachable`", strings.Join(silent, " "))
 	}
 	return fmt.Errorf("%s cannot be removed: %w\n  fix: %s", all, err, fix)
 }

@@ -250,16 +250,16 @@ func (r *removing) installedOn(h inventory.Host) (reset.Host, error) {
 func (r *removing) warnOfRemoval() {
 	for _, n := range r.p.Leaving {
 		if why := r.gone[n.Name]; why != nil && n.Former == nil {
-			r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s is removed without being reset, so what drover made stays on its disk (%v); by itself it comes back into no cluster, as its kubelet makes no Node%s: as long as no other machine is added under that name, for which it would speak as well. `drover reset %s` cleans it",
-				n.Name, why, map[bool]string{true: " and its etcd, which is a member no more, is refused by the others"}[n.Master], n.Name))
+			r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s is removed without being reset, so what drover made stays on its disk (%v); it cannot rejoin by itself, because its kubelet creates no Node%s. If another machine joins under that name, both would run as the same node. `drover reset %s` cleans it",
+				n.Name, why, map[bool]string{true: " and etcd rejects its removed member"}[n.Master], n.Name))
 		}
 		if n.Member != nil && r.in.Cluster.API.Endpoint != "" && n.Address.IsValid() {
-			r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s is an endpoint of yours: take %s, which is %s, out of what it leads to", r.in.Cluster.API.Endpoint,
+			r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("remove %[2]s (%[3]s) from the load balancer %[1]s", r.in.Cluster.API.Endpoint,
 				netip.AddrPortFrom(n.Address, uint16(r.in.Cluster.API.Port)), n.Name)) //nolint:gosec // a validated port
 		}
 		for _, f5 := range r.in.Cluster.BigIPs {
 			if f5.Manage == inventory.ManageManual && n.Address.IsValid() && n.LeavesAddress() {
-				r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s is managed by hand: when %s is gone, enter there: router bgp %d, no neighbor %s peer-group %s",
+				r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s is configured manually. After %s is removed, enter: router bgp %d, no neighbor %s peer-group %s",
 					f5.Name, n.Name, f5.ASNumber, n.Address, bgp.New(r.in.Cluster, f5).Group()))
 			}
 		}
@@ -321,10 +321,10 @@ func (r *removing) resumeRemoval(m observed.Machine) (removal.Node, error) {
 	}
 	why := r.in.Observed.Unreachable[m.Name]
 	if why == nil && !m.Address.IsValid() {
-		why = errors.New("nobody knows its address")
+		why = errors.New("its address is unknown")
 	}
 	if why != nil {
-		r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s has no Node any more, and its machine was not looked at (%v): if a run of drover's has not reset it, name it in the inventory, with its address, and `drover reset %[1]s` does", m.Name, why))
+		r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s has no Node any more, and its machine was not checked (%v). If an earlier run has not reset it, add it to the inventory with its address and run `drover reset %[1]s`", m.Name, why))
 		return n, nil
 	}
 	n.Address = m.Address

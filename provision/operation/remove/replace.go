@@ -28,7 +28,7 @@ func (r *removing) findPreviousMachines() error {
 		}
 		node, m := r.in.Observed.Node(h.Name), r.in.Observed.Machines[h.Name]
 		if node.Master || h.Role == inventory.RoleMaster || slices.Contains(r.in.Observed.Masters, h.Name) {
-			return fmt.Errorf("%s is a master to the cluster: nothing was touched", h.Name)
+			return fmt.Errorf("%s is a master in the cluster and cannot be replaced as a kube-node: nothing was touched", h.Name)
 		}
 		if m.Err != nil {
 			return m.Err
@@ -76,11 +76,11 @@ func (r *removing) warnOfPrevious() {
 		if n.Former == nil || n.Reached || n.Former.UID == "" {
 			continue
 		}
-		why := fmt.Sprintf("another is at %s", n.Address)
+		why := fmt.Sprintf("the new machine has its address %s", n.Address)
 		if gone := r.gone[n.On()]; gone != nil {
 			why = gone.Error()
 		}
-		r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("the machine that was %s is not reset (%s): see that it does not come back with its disk, as its kubelet would speak for the new one", n.Name, why))
+		r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("the machine that was %s is not reset (%s): if it boots again, both machines run as the same node. Wipe its disk, or keep it off", n.Name, why))
 	}
 }
 
@@ -90,5 +90,5 @@ func previousStillRunning(n removal.Node) string {
 	if n.Former.Machine != "" {
 		where = fmt.Sprintf("at %s, and drover cannot reach it there to reset it", n.Address)
 	}
-	return fmt.Sprintf("the cluster still hears of %s, %s. Two machines must not have one name: power the one before off, and wait until its Node is not Ready, or make it reachable", n.Name, where)
+	return fmt.Sprintf("the cluster still receives heartbeats from %s, %s. Two machines must not have one name: power the previous one off, and wait until its Node is not Ready, or make it reachable", n.Name, where)
 }

@@ -26,8 +26,8 @@ func (r *resetting) workloads() diag.Problems {
 		p = diag.Problem{Summary: "workloads still run there: " + strings.Join(names, ", "), Fix: "move or delete them first"}
 	case api.WorkloadsErr != nil && len(busy) > 0:
 		p = diag.Problem{
-			Summary: fmt.Sprintf("the API cannot be asked whose the pods on %s are, so workloads may run there", strings.Join(busy, ", ")),
-			Fix:     "mend the API first",
+			Summary: fmt.Sprintf("the API does not answer and the pods on %s cannot be identified, so workloads may run there", strings.Join(busy, ", ")),
+			Fix:     "repair the API first",
 		}
 	default:
 		return nil
@@ -71,7 +71,7 @@ func (r *resetting) remainingEtcd() (string, error) {
 	state, all := r.in.Observed, strings.Join(names, ", ")
 	if err := cmp.Or(state.Err, state.KeysErr); err != nil {
 		return "", fmt.Errorf("not reset: whether etcd would keep its quorum without %s is not known, and it has to be taken off etcd first: "+
-			"%w. Mend that, or reset the whole cluster (`drover reset`)", all, err)
+			"%w. Fix that, or reset the whole cluster (`drover reset`)", all, err)
 	}
 	if state.Phase != identity.Existing { // etcd has never started
 		return "", nil

@@ -218,7 +218,7 @@ func TestWorkloads(t *testing.T) {
 		"none": {runs, ""},
 		"some": {func(in *operation.Input) { in.Observed.API.Workloads = web }, "workloads still run there: Deployment shop/web (2 pods)"},
 		"not known": {func(in *operation.Input) { runs(in); in.Observed.API.WorkloadsErr = silent },
-			"the API cannot be asked whose the pods on n1 (2 pods) are"},
+			"the API does not answer and the pods on n1 (2 pods) cannot be identified"},
 		"without any container": {func(in *operation.Input) { in.Observed.API.WorkloadsErr = silent }, ""},
 	} {
 		in := observation()
