@@ -3,7 +3,10 @@ package provision
 import (
 	"context"
 	"fmt"
+	"net"
+	"net/http"
 	"strings"
+	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
@@ -60,4 +63,13 @@ func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, tol
 		return fmt.Errorf("the releases are locked, and not all images; without a digest, hosts take what the registry has by the tag:\n%w", unlocked)
 	}
 	return nil
+}
+
+// fetcher fetches from here.
+func fetcher(c *inventory.Cluster, cache string) artifact.Fetcher {
+	dialer := net.Dialer{Timeout: 10 * time.Second}
+	return artifact.Fetcher{Cluster: c, Cache: cache, Client: &http.Client{
+		Timeout:   10 * time.Minute,
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: 10 * time.Second},
+	}}
 }

@@ -41,19 +41,21 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 	o.noDetails = true
 	client := NewClient(c, o)
 	defer client.Close()
-	s, err := client.Plan(ctx, apply.Operation{})
-	if s != nil {
-		r.Plan, r.Away, r.Unseen, r.Waiting = s.Plan, maps.Clone(s.Away), s.Unseen, s.Waiting
+	p, err := client.Plan(ctx, apply.Operation{})
+	if p != nil {
+		r.Plan, r.Away, r.Unseen, r.Waiting = p.Plan, maps.Clone(p.Unreachable), p.Unseen, p.Waiting
 	}
 	if ctx.Err() != nil { // what was seen then may be half of it
 		return r, orCause(ctx, err)
 	}
 	switch {
-	case s == nil:
+	case p == nil:
 		client.Close()
-		r.active(ShowLock(ctx, c, o).State, c)
-	case err != nil || !r.InSync() || s.heldAtLook():
-		r.active(s.fleetLock(0).Show(ctx), c)
+		again := NewClient(c, o)
+		defer again.Close()
+		r.noteHolder(again.ReadLock(ctx).State, c)
+	case err != nil || !r.InSync() || p.claims().Held:
+		r.noteHolder(p.lockMasters(client).Show(ctx), c)
 	}
 	if ctx.Err() != nil {
 		return r, orCause(ctx, err)
@@ -75,15 +77,11 @@ func orCause(ctx context.Context, err error) error {
 	return context.Cause(ctx)
 }
 
-// active notes who holds the lock, if that run is alive.
-func (r *CheckReport) active(s lock.State, c *inventory.Cluster) {
+// noteHolder notes who holds the lock, if that run is alive.
+func (r *CheckReport) noteHolder(s lock.State, c *inventory.Cluster) {
 	if !s.Held || s.Entry.Dead() {
 		return
 	}
 	r.Run = &s.Entry
 	r.Same = s.Entry.Inventory != "" && s.Entry.Inventory == digestOf(c)
 }
-
-// heldAtLook reports whether masters had a claim of the fleet's lock that was not given
-// back, when they were looked at.
-func (s *Session) heldAtLook() bool { return lock.Observe(s.claims()...).Held }

@@ -2,74 +2,101 @@ package provision
 
 import (
 	"context"
-	"maps"
+	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/history"
-	"github.com/droverctl/drover/provision/internal/lock"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/report"
 )
 
-// Run is one run that changed something, as the masters remember it.
+// Run is the record that the masters keep of a run that changed something.
 type Run = history.Run
 
-// Outcome is how a run ended, for the masters to remember.
-type Outcome struct {
-	Kind    history.Outcome
-	Changes map[string]int
-	IDs     []string
-}
-
-// OutcomeOf is that of a report.
-func OutcomeOf(r report.Report) Outcome {
-	o := Outcome{Kind: history.Done, Changes: map[string]int{}}
-	for _, one := range r.Outcomes {
-		o.Changes[string(one.Kind)]++
-		if one.Kind == report.Done {
-			o.IDs = append(o.IDs, string(one.Change.ID))
-		}
-	}
-	switch {
-	case r.Stopped != nil:
-		o.Kind = history.Stopped
-	case len(r.Failed()) > 0:
-		o.Kind = history.Failed
-	}
-	return o
-}
-
-// OutcomeOfError is that of a run that ended with an error, or with none.
-func OutcomeOfError(ctx context.Context, err error) Outcome {
-	switch {
-	case err == nil:
-		return Outcome{Kind: history.Done}
-	case ctx.Err() != nil:
-		return Outcome{Kind: history.Stopped}
-	}
-	return Outcome{Kind: history.Failed}
-}
-
-// History asks the masters what they remember of runs, the oldest first. away are
-// masters that could not be asked; running is the run that holds the lock now, if
-// one does.
-func History(ctx context.Context, c *inventory.Cluster, o Options) (runs []Run, running string, away map[string]error) {
-	s := reachMasters(ctx, c, o, false)
-	defer s.Close()
-	away = maps.Clone(s.Away)
-	masters := s.fleet.Names()
-	runs, errs := observed.ReadRuns(ctx, s.fleet, masters)
-	for i, err := range errs {
-		if err != nil {
-			away[masters[i]] = err
-		}
-	}
-	var state lock.State
-	if len(masters) > 0 {
-		state = s.fleetLock(0).Show(ctx)
-	}
-	if state.Held {
+// History reads the recorded runs from the masters, oldest first. running is the ID of the run that holds the lock,
+// if any. unreachable has the error of each master that could not be read.
+func History(ctx context.Context, c *inventory.Cluster, o Options) (runs []Run, running string, unreachable map[string]error) {
+	client := NewClient(c, o)
+	defer client.Close()
+	unreachable = client.fleet.ConnectAll(ctx, c.KubeMasters, nil, nil)
+	masters := client.fleet.Names()
+	runs, errs := observed.ReadRuns(ctx, client.fleet, masters)
+	if state := client.lockMasters(unreachable, nil).Show(ctx); state.Held {
 		running = state.Entry.Run
 	}
-	return runs, running, away
+	for i, err := range errs {
+		if err != nil {
+			unreachable[masters[i]] = err
+		}
+	}
+	return runs, running, unreachable
+}
+
+// recordStart records the start of the run in the background. A run that only acquires and releases the lock is not
+// recorded: later runs would take the removals in its record for started or finished.
+func (l *Lock) recordStart() {
+	l.started = make(chan struct{})
+	run := l.run
+	go func() { // Release waits for it
+		defer close(l.started)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(l.Context()), recordTimeout)
+		defer cancel()
+		l.record(ctx, l.lease.Masters(), run)
+	}()
+}
+
+// recordEnd records the outcome of the run on the masters that were not reset.
+func (l *Lock) recordEnd(ctx context.Context) {
+	<-l.started
+	l.run.Ended = l.client.options.Now()
+	l.record(ctx, slices.DeleteFunc(l.lease.Masters(), func(m string) bool { return slices.Contains(l.resetHosts, m) }), l.run)
+}
+
+// record appends to the history on masters. A failure does not stop the run.
+func (l *Lock) record(ctx context.Context, masters []string, r history.Run) {
+	l.client.fleet.Each(masters, func(_ int, name string) error {
+		w, err := l.client.fleet.Writer(name, l.lease)
+		if err != nil {
+			return err
+		}
+		return history.Append(ctx, w, r)
+	})
+}
+
+// recordReport sets the outcome and the changes of a run from its report.
+func recordReport(run *history.Run, r report.Report) {
+	run.Outcome, run.Changes = history.Done, map[string]int{}
+	for _, o := range r.Outcomes {
+		run.Changes[string(o.Kind)]++
+	}
+	done := doneIDs(r)
+	n := min(len(done), history.MostIDs)
+	run.IDs, run.More = done[:n], len(done)-n
+	switch {
+	case r.Stopped != nil:
+		run.Outcome = history.Stopped
+	case len(r.Failed()) > 0:
+		run.Outcome = history.Failed
+	}
+}
+
+// doneIDs returns the IDs of the changes that succeeded.
+func doneIDs(r report.Report) (ids []string) {
+	for _, o := range r.Outcomes {
+		if o.Kind == report.Done {
+			ids = append(ids, string(o.Change.ID))
+		}
+	}
+	return ids
+}
+
+// outcomeOf returns the outcome of a run that ended with err.
+func outcomeOf(ctx context.Context, err error) history.Outcome {
+	switch {
+	case err == nil:
+		return history.Done
+	case ctx.Err() != nil:
+		return history.Stopped
+	}
+	return history.Failed
 }

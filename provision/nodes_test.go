@@ -7,11 +7,8 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/bgp"
-	"github.com/droverctl/drover/provision/internal/cluster"
-	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/apply"
 	"github.com/droverctl/drover/provision/operation/drain"
 	"github.com/droverctl/drover/provision/operation/remove"
@@ -30,8 +27,8 @@ func TestByHandForOneNewNode(t *testing.T) {
 		BigIPs: []inventory.BigIP{{Name: "f5-a", ASNumber: 64512, Manage: inventory.ManageManual, PeerAddress: netip.MustParseAddr("10.90.0.5")}},
 	}
 	p := plan.Plan{Changes: []plan.Change{{Item: plan.Item{ID: "n2/bgp:f5-a"}, Action: plan.Create}}}
-	s := NewClient(c, Options{}).session(apply.Add{Nodes: []string{"n2"}})
-	got := s.byHand(p, nil)
+	s := assess.Result{Cluster: c, Scope: apply.Add{Nodes: []string{"n2"}}.Scope(c, nil)}
+	got := manualBigIPs(s, p, nil)
 	if len(got) != 1 || !slices.Equal(got[0].Missing, []string{"n2"}) {
 		t.Fatalf("%+v", got)
 	}
@@ -39,8 +36,8 @@ func TestByHandForOneNewNode(t *testing.T) {
 	if strings.Contains(text, "router-id") || strings.Contains(text, "10.90.0.21") || !strings.Contains(text, "neighbor 10.90.0.22 peer-group lab") {
 		t.Errorf("it has this entered:\n%s", text)
 	}
-	s = NewClient(c, Options{}).session(drain.Drain{Nodes: []string{"n2"}})
-	if got := s.byHand(p, nil); got != nil {
+	s = assess.Result{Cluster: c, Scope: drain.Drain{Nodes: []string{"n2"}}.Scope(c, nil)}
+	if got := manualBigIPs(s, p, nil); got != nil {
 		t.Errorf("a drain has this entered: %+v", got)
 	}
 }
@@ -66,42 +63,5 @@ func TestWhomATaskConcerns(t *testing.T) {
 		if got := strings.Join(inventory.Names(test.scope.Hosts), " "); got != test.want {
 			t.Errorf("%s: %v, want %s", name, got, test.want)
 		}
-	}
-}
-
-// Who is to go is on no list any more, named by the inventory or not.
-func TestWhoIsToGoIsNotKept(t *testing.T) {
-	f5 := inventory.BigIP{Name: "f5-a", ASNumber: 64512}
-	gone := cluster.Member{Name: "n2", Address: netip.MustParseAddr("10.90.0.22")}
-	n2 := remove.Options{Names: []string{"n2"}}
-	for name, test := range map[string]struct {
-		task operation.Operation
-		want int
-	}{"remove": {remove.Operation{Options: n2}, 1}, "prune": {remove.Prune{Options: n2}, 1}, "replace": {remove.Replace{Options: n2}, 2}} {
-		named := &inventory.Cluster{KubeNodes: []inventory.Host{{Name: "n1", Address: netip.MustParseAddr("10.90.0.21")}, {Name: gone.Name, Address: gone.Address}}}
-		if got := len(bgp.New(NewClient(named, Options{}).session(test.task).remaining(), f5).Neighbors); got != test.want {
-			t.Errorf("%s, named: %d neighbors", name, got)
-		}
-		unnamed := &inventory.Cluster{KubeNodes: named.KubeNodes[:1]}
-		kept := desired.Kept{Members: NewClient(unnamed, Options{}).session(test.task).staying([]cluster.Member{gone})}
-		if got := len(kept.Peering(unnamed, f5).Neighbors); got != test.want {
-			t.Errorf("%s, not named: %d neighbors", name, got)
-		}
-	}
-}
-
-// Nothing has to be well on a host that is to go, but on one that takes another's place.
-func TestWhoIsToGoNeedsNoPreflight(t *testing.T) {
-	c := &inventory.Cluster{KubeNodes: []inventory.Host{{Name: "n1"}, {Name: "n2"}}}
-	s := NewClient(c, Options{}).session(remove.Operation{Options: remove.Options{Names: []string{"n2"}}})
-	p := plan.Plan{Changes: []plan.Change{
-		{Item: plan.Item{ID: "n1/file:/x"}, Action: plan.Create}, {Item: plan.Item{ID: "n2/reset:drover"}, Action: plan.Delete},
-	}}
-	if got := s.touched(p); !got["n1"] || got["n2"] {
-		t.Errorf("%v", got)
-	}
-	s = NewClient(c, Options{}).session(remove.Replace{Options: remove.Options{Names: []string{"n2"}}})
-	if got := s.touched(p); !got["n2"] {
-		t.Errorf("who takes a place: %v", got)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/snapshot"
 )
 
@@ -17,41 +17,29 @@ type Snapshot struct {
 	Away map[string]error `json:"-"`
 }
 
-// TakeSnapshot has a master take a snapshot of etcd, and copies it to a file here when
-// one is given. It takes the fleet's lock: a master keeps what is taken. It is no operation, because it must
-// work whatever state the hosts and their cluster are in: a master needs nothing but its own etcd for it.
-func TakeSnapshot(ctx context.Context, c *inventory.Cluster, o Options, r LockRequest, to string) (Snapshot, error) {
-	s := reachMasters(ctx, c, o, false)
-	defer s.Close()
-	if ctx.Err() != nil {
-		return Snapshot{}, context.Cause(ctx)
-	}
-	if len(s.fleet.Names()) == 0 {
-		return Snapshot{}, s.withAway(errors.New("no master could be reached"))
-	}
-	l, err := s.lock(ctx, r, s.fleetLock(0).Show(ctx).Observation())
-	if err != nil {
-		return Snapshot{}, err
-	}
-	l.begin()
-	out, err := s.takeSnapshot(l.Context(), to)
-	l.Release(OutcomeOfError(l.Context(), err))
+// Snapshot takes an etcd snapshot on a master, and copies it to the local file to unless that is "". It needs the lock
+// because the master keeps the snapshot. It is not an operation: it must work in any state of the hosts and the
+// cluster, and needs only one master's etcd.
+func (l *Lock) Snapshot(s LockState, to string) (Snapshot, error) {
+	l.recordStart()
+	out, err := l.takeSnapshot(l.Context(), s.unconnected, to)
+	l.run.Outcome = outcomeOf(l.Context(), err)
 	return out, err
 }
 
 // takeSnapshot asks one master after the other, until one has done it.
-func (s *Session) takeSnapshot(ctx context.Context, to string) (Snapshot, error) {
-	out := Snapshot{SchemaVersion: 1, Away: s.Away}
+func (l *Lock) takeSnapshot(ctx context.Context, unreachable map[string]error, to string) (Snapshot, error) {
+	out := Snapshot{SchemaVersion: 1, Away: unreachable}
 	var errs []error
-	for _, m := range s.Cluster.KubeMasters {
-		if s.Away[m.Name] != nil {
+	for _, m := range l.client.cluster.KubeMasters {
+		if unreachable[m.Name] != nil {
 			continue
 		}
-		w, err := s.fleet.Writer(m.Name, s.holding)
+		w, err := l.client.fleet.Writer(m.Name, l.lease)
 		if err != nil {
 			return out, err
 		}
-		t, err := snapshot.Take(ctx, w, s.options.Now())
+		t, err := snapshot.Take(ctx, w, l.client.options.Now())
 		if err != nil {
 			if ctx.Err() != nil {
 				return out, context.Cause(ctx)
@@ -63,12 +51,12 @@ func (s *Session) takeSnapshot(ctx context.Context, to string) (Snapshot, error)
 		if to == "" {
 			return out, nil
 		}
-		master, err := s.fleet.SecretsReader(ctx, m.Name)
+		master, err := l.client.fleet.SecretsReader(ctx, m.Name)
 		if err != nil {
 			return out, err
 		}
 		out.Copy = to
 		return out, snapshot.Copy(ctx, master, t, to)
 	}
-	return out, s.withAway(errors.Join(errs...))
+	return out, fleet.WithUnreachable(unreachable, errors.Join(errs...))
 }

@@ -2,106 +2,206 @@ package provision
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
-	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/reset"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/internal/versions"
 )
 
+// rendering renders the wanted resources for one observation. They are needed before the probes, to know which paths
+// to read, and again afterwards. The first result is reused if the probes found nothing that changes it.
+type rendering struct {
+	assess.Result // before the probes, only Cluster and Scope are set and State is empty
+	client        *Client
+	bundle        *trust.Bundle // new keys, which the observation replaces with the cluster's if there is one
+	rendered      desired.Renderings
+	wanted        resource.Set // the first result
+	err           error        // why wanted lacks releases and API objects
+}
+
+func newRendering(c *Client, scope observed.Scope) (*rendering, error) {
+	bundle, err := trust.Generate(c.options.Now())
+	return &rendering{Result: assess.Result{Cluster: c.cluster, Scope: scope, State: &observed.State{}}, client: c, bundle: bundle}, err
+}
+
+// beforeProbes returns the resources that the probes have to read.
+func (w *rendering) beforeProbes(ctx context.Context) resource.Set {
+	if !w.Scope.Changes() {
+		return resource.Set{}
+	}
+	if w.wanted, w.err = w.assumed(ctx); w.err != nil {
+		w.wanted = w.assumedOfHosts() // the cluster may run other versions, whose releases are all locked
+	}
+	return w.wanted
+}
+
+// afterProbes renders again if the cluster has other versions than assumed. It returns why rendering failed.
+func (w *rendering) afterProbes(ctx context.Context, found assess.Result) error {
+	otherVersions := found.Cluster != w.Cluster
+	w.Result, w.wanted.Known = found, found.State.API.Objects
+	if otherVersions {
+		w.rendered = desired.Renderings{}
+		w.beforeProbes(ctx)
+	}
+	return w.err
+}
+
+// final returns the renderer for the operation.
+func (w *rendering) final(ctx context.Context, found assess.Result) (desired.Renderer, error) {
+	w.Result = found
+	return w.renderer(ctx, found.Unreachable)
+}
+
 // assumed is what is wanted of the hosts as far as that is known before they are probed: it says where to look.
-func (s *Session) assumed(ctx context.Context, bundle *trust.Bundle) (resource.Set, error) {
-	r, err := s.renderer(ctx, bundle, nil)
+func (w *rendering) assumed(ctx context.Context) (resource.Set, error) {
+	r, err := w.renderer(ctx, nil)
 	if err != nil {
 		return resource.Set{}, err
 	}
-	if len(s.scope.Targets) > 0 {
+	if len(w.Scope.Targets) > 0 {
 		return r.All()
 	}
-	lists, probed := r.Inputs, s.scope.Names() // machines leave: the others list them
+	lists, probed := r.Inputs, w.Scope.Names() // machines leave: the others list them
 	lists.Away = func(name string) bool { return !probed[name] }
 	rs, err := desired.Balancers(lists)
 	return resource.Set{}.With(rs...).With(desired.Peerings(r.Inputs)...), err
 }
 
 // assumedOfHosts is what the inventory asks of hosts, without releases.
-func (s *Session) assumedOfHosts(bundle *trust.Bundle) resource.Set {
-	rs, _ := desired.Hosts(s.inputs(bundle, nil)) // what cannot be rendered is told when all is
+func (w *rendering) assumedOfHosts() resource.Set {
+	rs, _ := desired.Hosts(w.inputs(nil)) // what cannot be rendered is told when all is
 	return resource.Set{}.With(rs...)
 }
 
 // renderer renders what the inventory asks of the targets, and of the cluster. away is nil before the hosts
 // were probed.
-func (s *Session) renderer(ctx context.Context, bundle *trust.Bundle, away map[string]error) (r desired.Renderer, err error) {
-	r.Inputs = s.inputs(bundle, away)
-	if s.scope.Partial(s.Cluster) {
-		r.Only = func(name string) bool { return s.scope.Targets[name] }
+func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desired.Renderer, err error) {
+	r.Inputs = w.inputs(away)
+	if w.Scope.Partial(w.Cluster) {
+		r.Only = func(name string) bool { return w.Scope.Targets[name] }
 		r.Away = func(name string) bool {
-			_, known := s.Cluster.Host(name) // else it is a BIG-IP, or the cluster
-			return away[name] != nil || known && !s.scope.Targets[name]
+			_, known := w.Cluster.Host(name) // else it is a BIG-IP, or the cluster
+			return away[name] != nil || known && !w.Scope.Targets[name]
 		}
 	}
-	if len(s.scope.Targets) == 0 {
-		r.Lock = s.locked()
+	if len(w.Scope.Targets) == 0 {
+		r.Lock = w.locked()
 		return r, nil
 	}
-	r.Lock, r.CalicoManifest, err = s.artifacts(ctx)
-	if away != nil && s.isAsAssumed() && r.Lock.Check(artifact.All(s.Cluster)) == nil { // else hosts tell the digests
-		r.Before = &s.wanted
+	r.Lock, r.CalicoManifest, err = w.artifacts(ctx)
+	if away != nil && w.isAsAssumed() && r.Lock.Check(artifact.All(w.Cluster)) == nil { // else hosts tell the digests
+		r.Before = &w.wanted
 	}
 	return r, err
 }
 
 // isAsAssumed reports whether nothing was observed that changes what was wanted before. Of an upgrade that is never
 // so: its units can go back, also where an interrupted one has switched every program already.
-func (s *Session) isAsAssumed() bool {
-	return !s.scope.Upgrades && len(s.Away)+len(s.joining)+len(s.scope.Leaving)+len(s.scope.Replaced) == 0 && s.kept.Nobody() &&
-		!s.scope.Partial(s.Cluster) && !s.Cluster.Capacity.Reserves() && !versions.Mixed(s.Cluster, s.state.Probes)
+func (w *rendering) isAsAssumed() bool {
+	return !w.Scope.Upgrades && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Nobody() &&
+		!w.Scope.Partial(w.Cluster) && !w.Cluster.Capacity.Reserves() && !versions.Mixed(w.Cluster, w.State.Probes)
 }
 
 // inputs are what everything wanted is computed from.
-func (s *Session) inputs(bundle *trust.Bundle, away map[string]error) desired.Inputs {
+func (w *rendering) inputs(away map[string]error) desired.Inputs {
 	in := desired.Inputs{
-		Cluster: s.remaining(), Bundle: bundle, Kept: s.kept, Joining: s.joining, StaleLearners: s.strays, Now: s.options.Now,
-		NewCluster: func() bool { return s.state.Phase != identity.Existing },
-		Away:       func(name string) bool { return away[name] != nil }, Rendered: &s.rendered, Verify: s.options.Verify, Run: s.runID,
+		Cluster: w.Scope.Remaining(w.Cluster), Bundle: w.bundle, Kept: w.Kept, Joining: w.Joining, StaleLearners: w.StaleLearners, Now: w.client.options.Now,
+		NewCluster: func() bool { return w.State.Phase != identity.Existing },
+		Away:       func(name string) bool { return away[name] != nil }, Rendered: &w.rendered, Verify: w.client.options.Verify, Run: w.client.runID,
 	}
 	if away != nil { // hosts were looked at
-		in.Machine = func(name string) (int, int64) { return s.state.Probes[name].CPUs, s.state.Probes[name].Memory }
-		in.Installed, in.Upgrade = s.installed, s.scope.Upgrades
-		in.Interrupted = func(name string) bool { return versions.Interrupted(s.Cluster, s.state.Probes[name]) }
+		in.Machine = func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory }
+		in.Installed, in.Upgrade = w.installed, w.Scope.Upgrades
+		in.Interrupted = func(name string) bool { return versions.Interrupted(w.Cluster, w.State.Probes[name]) }
 	}
 	return in
 }
 
 // installed returns the version of a program that a member of the cluster has, and the digest of its release.
-func (s *Session) installed(name, program string) (version, digest string) {
-	if host := s.state.Probes[name]; versions.IsMember(s.Cluster, host) {
+func (w *rendering) installed(name, program string) (version, digest string) {
+	if host := w.State.Probes[name]; versions.IsMember(w.Cluster, host) {
 		return versions.Installed(host, program)
 	}
 	return "", ""
 }
 
-// remaining is the inventory without the machines that leave.
-func (s *Session) remaining() *inventory.Cluster {
-	if len(s.scope.Leaving) == 0 {
-		return s.Cluster
+// artifacts are the digests that are locked and the one release file that is
+// needed here: Calico's manifest.
+func (w *rendering) artifacts(ctx context.Context) (artifact.Lock, []byte, error) {
+	lock, err := artifact.ReadLock(w.Cluster.Artifacts.Lock)
+	if err != nil {
+		return lock, nil, err
 	}
-	return s.Cluster.Without(func(h inventory.Host) bool { return s.leaves(h.Name) })
+	err = lock.Check(artifact.All(w.Cluster))
+	if err != nil && !w.Scope.Upgrades {
+		err = lock.Check(w.installs())
+	}
+	if err != nil {
+		if missing := (*artifact.MissingError)(nil); errors.As(err, &missing) {
+			missing.Unwritten = w.Cluster != w.client.cluster
+		}
+		return lock, nil, err
+	}
+	manifest, had := w.client.calico[w.Cluster.Calico.Version]
+	if !had {
+		if manifest, err = fetcher(w.Cluster, w.client.options.Cache).Small(ctx, artifact.CalicoManifest(w.Cluster), lock); err == nil {
+			w.client.calico[w.Cluster.Calico.Version] = manifest
+		}
+	}
+	return lock, manifest, err
 }
 
-// leaves reports whether a machine is to leave the cluster.
-func (s *Session) leaves(name string) bool { return slices.Contains(s.scope.Leaving, name) }
-
-// staying are the members that are not to go.
-func (s *Session) staying(members []cluster.Member) []cluster.Member {
-	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return s.leaves(m.Name) })
+// installs returns the releases that hosts may have to install. A program that all hosts have in the version that
+// they keep needs no digest in the lock file: an upgrade may wait, and the file have the newer versions only.
+func (w *rendering) installs() []artifact.Release {
+	masters := artifact.MasterReleases(w.Cluster)
+	return slices.DeleteFunc(artifact.All(w.Cluster), func(r artifact.Release) bool {
+		hosts := w.Cluster.Hosts()
+		if slices.Contains(masters, r) {
+			hosts = w.Cluster.KubeMasters
+		}
+		return !slices.ContainsFunc(hosts, func(h inventory.Host) bool {
+			has, digest := w.installed(h.Name, r.Component)
+			return w.Unreachable[h.Name] == nil && (has == "" || digest == "") // else it keeps what it has
+		})
+	})
 }
 
-// isReplaced reports whether another machine is to take a host's place.
-func (s *Session) isReplaced(name string) bool { return slices.Contains(s.scope.Replaced, name) }
+// locked is what is locked, without a digest when that is not all that there must be: who
+// only takes nodes away needs none of it.
+func (w *rendering) locked() artifact.Lock {
+	lock, err := artifact.ReadLock(w.Cluster.Artifacts.Lock)
+	if err == nil {
+		err = lock.Check(artifact.All(w.Cluster))
+	}
+	if err != nil {
+		return artifact.Lock{}
+	}
+	return lock
+}
+
+// resets are what drover may have made on the hosts that are reset.
+func (w *rendering) resets() ([]reset.Host, error) {
+	if len(w.Scope.Reset) == 0 {
+		return nil, nil
+	}
+	all, err := desired.Installed(desired.Inputs{Cluster: w.Cluster, Bundle: w.bundle, Now: w.client.options.Now, Away: func(string) bool { return false }})
+	if err != nil {
+		return nil, err
+	}
+	hosts := make([]reset.Host, len(w.Scope.Reset))
+	for i, name := range w.Scope.Reset {
+		hosts[i] = reset.Of(name, all, w.Cluster)
+		hosts[i].WithBackups = w.Scope.WithBackups
+	}
+	return hosts, nil
+}

@@ -25,7 +25,7 @@ func BenchmarkBootstrap(b *testing.B) {
 			c := &cluster{lab: benchLab, shape: size}
 			b.Cleanup(func() { c.Run(b, "down") })
 			var took time.Duration
-			var cost provision.Cost
+			var cost provision.Traffic
 			rounds := 0
 			for b.Loop() {
 				c.Must(b, "down")
@@ -50,7 +50,7 @@ type stopwatch struct {
 	began  time.Time
 	opened time.Duration // connected, looked and planned
 	took   time.Duration
-	cost   provision.Cost
+	cost   provision.Traffic
 
 	mu     sync.Mutex
 	phases map[string]*phase
@@ -126,19 +126,18 @@ func watchBootstrap(b *testing.B, path string) *stopwatch {
 	}
 	client := provision.NewClient(c, provision.Options{})
 	defer client.Close()
-	session, err := client.Plan(b.Context(), apply.Operation{})
+	p, err := client.Plan(b.Context(), apply.Operation{})
 	if err != nil {
 		b.Fatal(err)
 	}
-	p := session.Plan
-	s.plan, s.opened = p, time.Since(s.began)
-	held, err := session.Lock(b.Context(), provision.LockRequest{Reason: "bench"})
+	s.plan, s.opened = p.Plan, time.Since(s.began)
+	held, err := client.Lock(b.Context(), p, provision.LockRequest{Reason: "bench"})
 	if err != nil {
 		b.Fatal(err)
 	}
 	r := held.Apply(p, s)
-	held.Release(provision.OutcomeOf(r))
-	s.took, s.cost = time.Since(s.began), session.Cost()
+	held.Release()
+	s.took, s.cost = time.Since(s.began), client.Traffic()
 	for _, o := range r.Failed() {
 		b.Errorf("%s: %s: %v", o.Change.ID, o.Kind, o.Err)
 	}

@@ -111,7 +111,7 @@ func (c *cluster) distribute(t testing.TB, components, hosts []string) *distribu
 		name, ok := strings.CutPrefix(id.What(), "artifact:")
 		return ok && slices.Contains(components, name) && slices.Contains(hosts, id.Host())
 	}
-	open := func() (*provision.Session, plan.Plan) {
+	open := func() (*provision.Client, *provision.Plan) {
 		inv, problems := inventory.Load(c.path())
 		if inv == nil {
 			t.Fatal(problems)
@@ -122,23 +122,23 @@ func (c *cluster) distribute(t testing.TB, components, hosts []string) *distribu
 			client.Close()
 			t.Fatal(err)
 		}
-		p := s.Plan
+		p := *s
 		p.Changes = slices.DeleteFunc(slices.Clone(p.Changes), func(ch plan.Change) bool { return !chosen(ch.ID) })
-		return s, p
+		return client, &p
 	}
 	s, p := open()
 	defer s.Close()
 	if n := len(p.Pending()); n != len(components)*len(hosts) {
 		t.Fatalf("%d installations are pending", n)
 	}
-	held, err := s.Lock(t.Context(), provision.LockRequest{Reason: "distribution"})
+	held, err := s.Lock(t.Context(), p, provision.LockRequest{Reason: "distribution"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	d, before := &distribution{}, sentTo(t, c.Net)
 	begun := time.Now()
 	r := held.Apply(p, d)
-	held.Release(provision.OutcomeOf(r))
+	held.Release()
 	d.took, d.sent = time.Since(begun), sentTo(t, c.Net)-before
 	for _, o := range r.Failed() {
 		t.Errorf("%s: %s: %v", o.Change.ID, o.Kind, o.Err)

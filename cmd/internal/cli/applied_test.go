@@ -33,7 +33,7 @@ func TestApplied(t *testing.T) {
 			}
 			r.Outcomes = append(r.Outcomes, o)
 		}
-		err := applied(context.Background(), &provision.Session{Away: c.away}, r, false)
+		err := runExitCode(context.Background(), &provision.Plan{Unreachable: c.away}, r, false)
 		if got := exitCode(context.Background(), err); got != c.want {
 			t.Errorf("%s: exit %d, want %d", name, got, c.want)
 		}

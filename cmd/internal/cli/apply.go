@@ -48,28 +48,28 @@ what "drover node replace NAME" would do, and with --upgrade what "drover upgrad
 			if out != "" && command != "apply" {
 				return usageError("--out saves a plan for apply, which does not do this: `drover %s` shows its plan and asks", command)
 			}
-			s, err := planFromFlags(a, c, nil, verify, &prune)
+			r, err := planFromFlags(a, c, runFlags{verify: verify}, &prune)
 			if err != nil {
 				return err
 			}
-			defer s.Close()
-			if err := previewChecks(c.Context(), a, s, command); err != nil {
+			defer r.close()
+			if err := r.previewChecks(c.Context(), command); err != nil {
 				return err
 			}
 			if out != "" {
-				if err := savePlan(out, s.Plan); err != nil {
+				if err := savePlan(out, r.plan.Plan); err != nil {
 					return err
 				}
 			}
 			if full || format == view.JSON {
-				err = a.view.Plan(s.Plan, format)
+				err = a.view.Plan(r.plan.Plan, format)
 			} else {
-				err = a.view.Overview(s.Plan, a.fullPlan(prune.named()))
+				err = a.view.Overview(r.plan.Plan, a.fullPlan(prune.named()))
 			}
 			if err != nil {
 				return err
 			}
-			return outcome(s, true)
+			return planExitCode(r.plan, true)
 		},
 	}
 	outputFlag(c, &format)
@@ -103,7 +103,6 @@ func (a *app) planFlags(named string) string {
 
 func applyCommand(a *app) *cobra.Command {
 	var run runFlags
-	var verify bool
 	var prune pruneFlags
 	c := &cobra.Command{
 		Use:   "apply [PLAN]",
@@ -151,16 +150,16 @@ nothing that would take a host out of the cluster is done.`,
 			} else {
 				run.yes = run.yes || a.nonInteractive // the inventory says so, and no host leaves
 			}
-			s, err := planFromFlags(a, c, approved, verify, &prune)
+			run.saved, run.shows = approved, a.fullPlan(prune.named())
+			r, err := planFromFlags(a, c, run, &prune)
 			if err != nil {
 				return err
 			}
-			defer s.Close()
-			run.shows = a.fullPlan(prune.named())
-			return carryOut(c.Context(), a, s, approved, run)
+			defer r.close()
+			return r.apply(c.Context())
 		},
 	}
-	verifyFlag(c, &verify)
+	verifyFlag(c, &run.verify)
 	run.add(c)
 	prune.add(c)
 	return c
@@ -172,10 +171,10 @@ func verifyFlag(c *cobra.Command, verify *bool) {
 }
 
 // planFromFlags plans, unless what was approved is for another cluster. The session has to be closed.
-func planFromFlags(a *app, c *cobra.Command, approved *approval, verify bool, prune *pruneFlags) (*provision.Session, error) {
+func planFromFlags(a *app, c *cobra.Command, run runFlags, prune *pruneFlags) (*runner, error) {
 	cluster, err := a.load()
 	if err == nil {
-		err = approved.of(cluster)
+		err = run.saved.of(cluster)
 	}
 	if err != nil {
 		return nil, err
@@ -184,7 +183,7 @@ func planFromFlags(a *app, c *cobra.Command, approved *approval, verify bool, pr
 	if err != nil {
 		return nil, err
 	}
-	return a.lookAt(c, cluster, o, verify)
+	return planOperation(c.Context(), a, cluster, o, run)
 }
 
 func artifactsLockCommand(a *app) *cobra.Command {

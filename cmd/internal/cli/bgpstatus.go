@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
+	"github.com/droverctl/drover/provision/status"
 )
 
 func bgpStatusCommand(a *app) *cobra.Command {
@@ -17,19 +18,13 @@ with its routes judged; elsewhere the BIG-IP's end is unverified. It only looks.
 Exit code 0: all is well; 2: something is not; 69: a host is away.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			s, err := inspect(a, c)
-			if err != nil {
-				return err
-			}
-			defer s.Close()
-			for _, r := range s.Refusals {
-				a.view.Warn("%s", r.Text)
-			}
-			status := s.BGP(c.Context())
-			if err := a.view.BGP(status, format); err != nil {
-				return err
-			}
-			return wellness(s, len(status.Problems())+len(s.Refusals) == 0)
+			return inspect(c.Context(), a, func(o *status.Observation) (bool, error) {
+				for _, r := range o.Refusals {
+					a.view.Warn("%s", r.Text)
+				}
+				s := o.BGP(c.Context())
+				return len(s.Problems())+len(o.Refusals) == 0, a.view.BGP(s, format)
+			})
 		},
 	}
 	outputFlag(c, &format)

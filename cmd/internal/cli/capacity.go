@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 func capacityCommand(a *app) *cobra.Command {
@@ -89,7 +89,7 @@ page to mail or to print, which needs nothing beside it. Exit code 0: nothing th
 			if err := suppose.Refused(cluster); err != nil {
 				return usageError("%w", err)
 			}
-			r := provision.TakeCapacity(c.Context(), cluster, a.runOptions(nil), provision.CapacityTask{Tier: int(tier), Live: live, WhatIf: suppose})
+			r := readiness.ReportCapacity(c.Context(), cluster, a.runOptions(nil).Options, readiness.CapacityTask{Tier: int(tier), Live: live, WhatIf: suppose})
 			if err := c.Context().Err(); err != nil {
 				return err
 			}
@@ -110,21 +110,21 @@ page to mail or to print, which needs nothing beside it. Exit code 0: nothing th
 	return c
 }
 
-func showCapacity(a *app, r provision.CapacityReport, f view.Format) error {
+func showCapacity(a *app, r readiness.CapacityReport, f view.Format) error {
 	if f == view.HTML {
 		return a.view.CapacityHTML(r, view.Made{At: time.Now(), Version: ownVersion()})
 	}
 	return a.view.Capacity(r, f)
 }
 
-func capacityCode(r provision.CapacityReport, on failOn) error {
-	worst := provision.CapacityWorst(r.Checks)
+func capacityCode(r readiness.CapacityReport, on failOn) error {
+	worst := readiness.CapacityWorst(r.Checks)
 	switch {
-	case worst == provision.CapacityFail:
+	case worst == readiness.CapacityFail:
 		return codeError{code: exitCapacity}
 	case len(r.Away) > 0:
 		return awayCode(r.Away)
-	case on == failOnWarn && (worst == provision.CapacityWarn || len(r.Notes)+len(r.Warnings) > 0):
+	case on == failOnWarn && (worst == readiness.CapacityWarn || len(r.Notes)+len(r.Warnings) > 0):
 		return codeError{code: exitWarnings}
 	}
 	return nil
@@ -155,7 +155,7 @@ it can be told, what it judges, by which formula and threshold, whose threshold 
 is, and an example. It needs no inventory.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
-			return a.view.CapacityChecks(provision.CapacityReference(), format)
+			return a.view.CapacityChecks(readiness.CapacityReference(), format)
 		},
 	}
 	outputFlag(c, &format)

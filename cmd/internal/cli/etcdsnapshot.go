@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
+	"context"
+
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision"
 )
 
 func etcdSnapshotCommand(a *app) *cobra.Command {
@@ -34,7 +36,17 @@ holds; Secrets in it are encrypted with a key that is on the masters only: keep
 			if err != nil {
 				return err
 			}
-			s, err := provision.TakeSnapshot(c.Context(), cluster, a.runOptions(nil), a.lockRequest(lock), out)
+			r := newRunner(a, cluster, runFlags{lock: lock}, nil)
+			defer r.close()
+			state := r.client.ReadLock(c.Context())
+			if err := cmp.Or(context.Cause(c.Context()), r.client.RequireMaster(state)); err != nil {
+				return err
+			}
+			if err := r.acquireLock(c.Context(), state); err != nil {
+				return err
+			}
+			s, err := r.held.Snapshot(state, out)
+			r.releaseLock()
 			if err != nil {
 				return err
 			}

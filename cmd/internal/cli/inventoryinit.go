@@ -15,6 +15,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // firstInventory is where a first inventory goes, and what it is made from.
@@ -192,7 +193,7 @@ func tryInventory(ctx context.Context, a *app, i *firstInventory, d provision.Dr
 	if err := c.ReadyToProvision().Err(); err != nil {
 		return err
 	}
-	s := provision.TakeSurvey(ctx, c, a.runOptions(nil))
+	s := readiness.GatherFacts(ctx, c, a.runOptions(nil).Options)
 	return unanswered(ctx, a, "was reached, but not with the name, address and user that the inventory would have", s.Away)
 }
 

@@ -5,18 +5,22 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision"
 )
 
 // lockFlags are how a verb that changes hosts takes the fleet's lock.
 type lockFlags struct {
 	wait, lease time.Duration
-	without     bool // where too few masters are left for it
+	without     bool     // proceed if too few masters are left for a quorum
+	noQuorumFix string   // advice to add to the error in that case
+	breaks      []string // the runs to take the lock from
 }
 
 func (f *lockFlags) add(c *cobra.Command) {
@@ -31,18 +35,10 @@ func takesLock(c *cobra.Command) bool { return c.Flags().Lookup("lock-wait") != 
 
 func (a *app) lockRequest(f lockFlags) provision.LockRequest {
 	return provision.LockRequest{
-		Reason: a.command.CommandPath() + reasonArgs(a.command.Flags().Args()), Wait: f.wait, Lease: f.lease, Without: f.without,
+		Reason: strings.Join(append([]string{a.command.CommandPath()}, a.command.Flags().Args()...), " "),
+		Wait:   f.wait, Lease: f.lease, Without: f.without, Break: f.breaks,
 		Waiting: func(e *provision.LockBusyError) { a.view.Note("waiting for the fleet's lock: " + e.Describe()) },
 	}
-}
-
-// reasonArgs are a verb's arguments, as others are told of them.
-func reasonArgs(args []string) string {
-	text := ""
-	for _, one := range args {
-		text += " " + one
-	}
-	return text
 }
 
 func lockShowCommand(a *app) *cobra.Command {
@@ -55,7 +51,11 @@ it changes hosts: on more than half of the masters. It needs no cluster and no A
 and only looks. Exit code 69: a master is away.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			s, err := readLock(c.Context(), a)
+			cluster, err := a.load()
+			if err != nil {
+				return err
+			}
+			s, err := readLock(c.Context(), a, cluster)
 			if err != nil {
 				return err
 			}
@@ -71,12 +71,10 @@ and only looks. Exit code 69: a master is away.`,
 }
 
 // readLock asks who has the lock, and warns of masters that could not be asked.
-func readLock(ctx context.Context, a *app) (provision.LockState, error) {
-	cluster, err := a.load()
-	if err != nil {
-		return provision.LockState{}, err
-	}
-	s := provision.ShowLock(ctx, cluster, a.runOptions(nil))
+func readLock(ctx context.Context, a *app, cluster *inventory.Cluster) (provision.LockState, error) {
+	client := provision.NewClient(cluster, a.runOptions(nil))
+	defer client.Close()
+	s := client.ReadLock(ctx)
 	if ctx.Err() != nil {
 		return s, context.Cause(ctx)
 	}
@@ -97,7 +95,11 @@ A lock need not be broken to be free: that of a drover that was killed is free w
 its lease ends, two minutes at most, and at once for who runs drover on the same machine.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			s, err := readLock(c.Context(), a)
+			cluster, err := a.load()
+			if err != nil {
+				return err
+			}
+			s, err := readLock(c.Context(), a, cluster)
 			if err != nil {
 				return err
 			}
@@ -115,33 +117,38 @@ its lease ends, two minutes at most, and at once for who runs drover on the same
 					return err
 				}
 			}
-			if err := a.confirmName(c.Context(), s.Cluster, yes, fmt.Sprintf("Take the lock of the cluster %q from them?", s.Cluster), "not broken", "--auto-approve"); err != nil {
-				return err
-			}
-			return breakLock(c.Context(), a, s)
+			r := newRunner(a, cluster, runFlags{
+				yes: yes, lock: lockFlags{breaks: s.Runs},
+				asks: question{fmt.Sprintf("Take the lock of the cluster %q from them?", s.Cluster), "not broken", "--auto-approve"},
+			}, nil)
+			defer r.close()
+			return breakLock(c.Context(), r, s)
 		},
 	}
 	c.Flags().BoolVar(&yes, "auto-approve", false, "do not ask")
 	return c
 }
 
-func breakLock(ctx context.Context, a *app, s provision.LockState) error {
-	cluster, err := a.read()
-	if err != nil {
+// breakLock asks for confirmation, takes the lock from the runs in s, and fences them on all hosts.
+func breakLock(ctx context.Context, r *runner, s provision.LockState) error {
+	if err := r.confirm(ctx); err != nil {
 		return err
 	}
+	a := r.app
 	a.changes = true
-	untold, err := provision.BreakLock(ctx, cluster, a.runOptions(nil), s)
-	if err != nil {
+	s = r.client.ConnectAll(ctx, s)
+	if err := r.acquireLock(ctx, s); err != nil {
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(untold)) {
-		a.view.Warn("%s could not be told to refuse that run: %v", name, untold[name])
+	unfenced := r.held.Fence(s)
+	r.releaseLock()
+	for _, name := range slices.Sorted(maps.Keys(unfenced)) {
+		a.view.Warn("%s could not be told to refuse that run: %v", name, unfenced[name])
 	}
 	if err := a.view.Line("the lock is free."); err != nil {
 		return err
 	}
-	return awayCode(untold)
+	return awayCode(unfenced)
 }
 
 func historyCommand(a *app) *cobra.Command {

@@ -15,7 +15,6 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision"
-	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/report"
 )
 
@@ -104,26 +103,6 @@ func (a *app) looking(c *inventory.Cluster, hosts []inventory.Host) *view.Progre
 		}
 	}
 	return a.view.Hosts("looked at", names)
-}
-
-// lookAt plans an operation, with a look at every byte of what is installed if it is to be verified. It warns
-// of what could not be looked at. The session has to be closed.
-func (a *app) lookAt(c *cobra.Command, cluster *inventory.Cluster, o operation.Operation, verify bool) (*provision.Session, error) {
-	p := a.looking(cluster, o.Scope(cluster, nil).Hosts)
-	options := a.runOptions(p)
-	options.Verify = verify
-	collectLess(cluster)
-	client := provision.NewClient(cluster, options)
-	s, err := client.Plan(c.Context(), o)
-	p.Close()
-	if s != nil {
-		warnSince(a, s, nil, nil)
-	}
-	if err != nil {
-		client.Close()
-		return nil, err
-	}
-	return s, nil
 }
 
 // collectLess has memory collected less often where a look brings much.

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/apply"
 	"github.com/droverctl/drover/provision/operation/drain"
@@ -148,19 +147,6 @@ func schedulingCommand(a *app, c *cobra.Command, of func(nodes []string) operati
 	}
 	run.lock.add(c)
 	return c
-}
-
-// operate carries an operation out.
-func (a *app) operate(c *cobra.Command, cluster *inventory.Cluster, o operation.Operation, run runFlags) error {
-	s, err := a.lookAt(c, cluster, o, false)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	if run.shows == "" {
-		run.shows = a.fullPlan("")
-	}
-	return carryOut(c.Context(), a, s, nil, run)
 }
 
 // unique returns names in order, each once.
@@ -305,7 +291,7 @@ func (f *pruneFlags) command() string {
 // check refuses flags that do not go together. One that says how nodes are removed would else say
 // nothing, and look as if it did.
 func (f *pruneFlags) check(c *cobra.Command) error {
-	how := saysHow(c)
+	how := removalFlag(c)
 	switch {
 	case len(f.names) > 0 && len(f.replaced) > 0:
 		return usageError("--prune is of apply, and --replace of node replace: give one of them")
@@ -345,8 +331,8 @@ func named(flag string, names []string) (text string) {
 	return text
 }
 
-// saysHow is a flag that was given and says how nodes are removed.
-func saysHow(c *cobra.Command) (name string) {
+// removalFlag is a flag that was given and says how nodes are removed.
+func removalFlag(c *cobra.Command) (name string) {
 	own := &cobra.Command{}
 	(&removeFlags{}).add(own)
 	own.Flags().VisitAll(func(flag *pflag.Flag) {
@@ -355,12 +341,4 @@ func saysHow(c *cobra.Command) (name string) {
 		}
 	})
 	return name
-}
-
-// warnStillNamed tells of machines that were removed and that the inventory would have
-// join again.
-func warnStillNamed(a *app, s *provision.Session) {
-	if names := s.StillNamed(); len(names) > 0 {
-		a.view.Warn("the inventory still names %s: take that out of it, or the next apply has it join again", strings.Join(names, ", "))
-	}
 }

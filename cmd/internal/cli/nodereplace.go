@@ -56,17 +56,17 @@ speak for the new one, and a master's holds the cluster's keys.`,
 			if err != nil {
 				return err
 			}
-			s, err := a.lookAt(c, cluster, o, false)
+			run.shows = a.fullPlan(named("replace", replace.Names))
+			r, err := planOperation(c.Context(), a, cluster, o, run)
 			if err != nil {
 				return err
 			}
-			if waves := s.Waves(); len(waves) > 1 {
-				s.Close()
+			if waves := r.plan.Waves(); len(waves) > 1 {
+				r.close()
 				return replaceInWaves(a, c, cluster, replace, waves, run)
 			}
-			defer s.Close()
-			run.shows = a.fullPlan(named("replace", replace.Names))
-			return carryOut(c.Context(), a, s, nil, run)
+			defer r.close()
+			return r.apply(c.Context())
 		},
 	}
 	run.add(c)
@@ -116,8 +116,8 @@ func replacement(a *app, cmd *cobra.Command, c *inventory.Cluster, o remove.Repl
 				name, strings.Join(inventory.Names(c.Hosts()), ", "))
 		case master && len(o.Names) > 1:
 			return nil, usageError("%s is a master, and masters are replaced one at a time: give its name alone", name)
-		case master && saysHow(cmd) != "":
-			return nil, usageError("--%s says how kube-nodes are removed, and %s is a master", saysHow(cmd), name)
+		case master && removalFlag(cmd) != "":
+			return nil, usageError("--%s says how kube-nodes are removed, and %s is a master", removalFlag(cmd), name)
 		case master:
 			return remove.ReplaceMaster{Name: name}, nil
 		}

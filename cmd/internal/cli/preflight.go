@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 func factsCommand(a *app) *cobra.Command {
@@ -23,7 +23,7 @@ the gist; -o json has all of it. It needs no cluster. Exit code 69: a host is aw
 			if err != nil {
 				return err
 			}
-			s := provision.TakeSurvey(c.Context(), cluster, a.runOptions(nil))
+			s := readiness.GatherFacts(c.Context(), cluster, a.runOptions(nil).Options)
 			if err := warnNotSurveyed(c.Context(), a, s); err != nil {
 				return err
 			}
@@ -71,7 +71,7 @@ away, whatever was found on the others.`,
 			if err != nil {
 				return err
 			}
-			s, problems, err := provision.TakePreflight(c.Context(), cluster, a.runOptions(nil))
+			s, problems, err := readiness.Preflight(c.Context(), cluster, a.runOptions(nil).Options)
 			if err := warnNotSurveyed(c.Context(), a, s); err != nil {
 				return err
 			}
@@ -87,7 +87,7 @@ away, whatever was found on the others.`,
 			if problems.HasErrors() {
 				return codeError{code: exitError}
 			}
-			return judged(slices.Concat(problems, provision.CapacityProblems(s.Capacity)), on, exitCapacity)
+			return judged(slices.Concat(problems, readiness.CapacityProblems(s.Capacity)), on, exitCapacity)
 		},
 	}
 	outputFlag(c, &format)
@@ -97,7 +97,7 @@ away, whatever was found on the others.`,
 }
 
 // warnNotSurveyed warns of hosts that could not be asked what they are.
-func warnNotSurveyed(ctx context.Context, a *app, s provision.Survey) error {
+func warnNotSurveyed(ctx context.Context, a *app, s readiness.Survey) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}

@@ -8,29 +8,28 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision"
 )
 
 // runChecks shows what the checks of a plan find, and refuses the run when a problem stops it.
-func runChecks(ctx context.Context, a *app, s *provision.Session, done string) error {
-	for _, check := range s.PlanChecks() {
-		problems, err := check.Judge(ctx, s.Plan)
+func (r *runner) runChecks(ctx context.Context) error {
+	for _, check := range r.client.Checks(r.plan) {
+		problems, err := check.Run(ctx, r.plan.Plan)
 		if err != nil {
 			return err
 		}
-		a.view.Found(check.Name, problems)
+		r.app.view.Found(check.Name, problems)
 		if problems.HasErrors() {
-			return refusal(done, check.Name, problems)
+			return refusal(r.done, check.Name, problems)
 		}
 	}
 	return nil
 }
 
 // previewChecks warns of what clear would find when a command carries the plan out.
-func previewChecks(ctx context.Context, a *app, s *provision.Session, command string) error {
-	for _, check := range s.PlanChecks() {
-		problems, err := check.Ahead(ctx, s.Plan)
-		a.view.Foretold(command, check.Name, problems)
+func (r *runner) previewChecks(ctx context.Context, command string) error {
+	for _, check := range r.client.Checks(r.plan) {
+		problems, err := check.Preview(ctx, r.plan.Plan)
+		r.app.view.Foretold(command, check.Name, problems)
 		if err != nil {
 			return err
 		}

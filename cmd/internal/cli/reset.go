@@ -9,7 +9,11 @@ import (
 func resetCommand(a *app) *cobra.Command {
 	var o reset.Operation
 	var confirm string
-	run := runFlags{done: "reset", onlyShown: true, asks: question{"Remove all this? It cannot be undone.", "not reset", "--confirm=NAME"}}
+	run := runFlags{
+		done: "reset", leftOut: "is left as it is", onlyShown: true,
+		asks: question{"Remove all this? It cannot be undone.", "not reset", "--confirm=NAME"},
+		lock: lockFlags{noQuorumFix: "bring them back; if they are gone for good, --without-lock does without"},
+	}
 	c := &cobra.Command{
 		Use:   "reset [HOST…]",
 		Short: "Remove what drover made, from the hosts named or from all",

@@ -1,13 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/status"
 )
 
 func statusCommand(a *app) *cobra.Command {
@@ -22,16 +23,10 @@ name, it says what to do, and shows all else. It only looks. Exit code 0: all is
 2: something is not; 69: a host is away.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			s, err := inspect(a, c)
-			if err != nil {
-				return err
-			}
-			defer s.Close()
-			status := s.Status(c.Context())
-			if err := a.view.Status(status, format); err != nil {
-				return err
-			}
-			return wellness(s, len(status.Problems) == 0)
+			return inspect(c.Context(), a, func(o *status.Observation) (bool, error) {
+				s := o.Status(c.Context())
+				return len(s.Problems) == 0, a.view.Status(s, format)
+			})
 		},
 	}
 	outputFlag(c, &format)
@@ -39,39 +34,25 @@ name, it says what to do, and shows all else. It only looks. Exit code 0: all is
 	return c
 }
 
-// inspect opens a session for a verb that only looks. What is away the verb tells by
-// itself.
-func inspect(a *app, c *cobra.Command) (*provision.Session, error) {
+// inspect observes the cluster for a read-only command, and calls show, which reports whether all is healthy.
+// Unreachable hosts take precedence in the exit code.
+func inspect(ctx context.Context, a *app, show func(*status.Observation) (healthy bool, err error)) error {
 	cluster, err := a.load()
 	if err != nil {
-		return nil, err
-	}
-	p := a.looking(cluster, cluster.Hosts())
-	defer p.Close()
-	collectLess(cluster)
-	return provision.Inspect(c.Context(), cluster, a.runOptions(p))
-}
-
-// wellness is the exit code of a look: that hosts are away outweighs what is
-// wrong with those that were seen.
-func wellness(s *provision.Session, well bool) error {
-	if err := awayCode(s.Away); err != nil {
 		return err
 	}
-	if !well {
-		return codeError{code: exitChanges}
+	progress := a.looking(cluster, cluster.Hosts())
+	collectLess(cluster)
+	client := provision.NewClient(cluster, a.runOptions(progress))
+	defer client.Close()
+	o, err := client.Inspect(ctx)
+	progress.Close()
+	if err != nil {
+		return err
 	}
-	return nil
-}
-
-// awayCode is the exit code of hosts that were left out, after all was told.
-func awayCode(away map[string]error) error {
-	if len(away) == 0 {
-		return nil
+	healthy, err := show(o)
+	if err := cmp.Or(err, awayCode(o.Unreachable)); err != nil || healthy {
+		return err
 	}
-	var errs []error
-	for _, err := range away {
-		errs = append(errs, err)
-	}
-	return codeError{code: exitCode(context.Background(), errors.Join(errs...))}
+	return codeError{code: exitChanges}
 }

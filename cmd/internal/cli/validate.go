@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // failOn is from which severity on a judgement is a failure.
@@ -59,7 +59,7 @@ domains, the BGP mesh and what the BIG-IPs hold. It touches no host.`,
 			if v.Cluster != nil {
 				v.Problems = slices.Concat(v.Problems, v.Cluster.Assumed(), v.Cluster.ReadyToProvision())
 				var notes diag.Problems
-				v.Capacity, notes = provision.ValidateCapacity(v.Cluster, time.Now())
+				v.Capacity, notes = readiness.ValidateCapacity(v.Cluster, time.Now())
 				v.Problems = append(v.Problems, notes...)
 				v.Problems.Sort()
 			}
@@ -79,5 +79,5 @@ func verdict(v view.Validation, on failOn) error {
 	if v.Problems.HasErrors() {
 		return codeError{code: exitInventory}
 	}
-	return judged(slices.Concat(v.Problems, provision.CapacityProblems(v.Capacity)), on, exitCapacity)
+	return judged(slices.Concat(v.Problems, readiness.CapacityProblems(v.Capacity)), on, exitCapacity)
 }

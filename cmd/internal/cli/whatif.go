@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // whatIfFlags are what is supposed of a cluster.
@@ -31,8 +31,8 @@ func (w *whatIfFlags) add(c *cobra.Command) {
 // most is how many nodes, and how many times the pods, are worth a thought.
 const most = 5000
 
-func (w *whatIfFlags) read(c *cobra.Command) (provision.CapacityWhatIf, error) {
-	out := provision.CapacityWhatIf{AddNodes: w.addNodes, Like: w.like, Remove: w.remove, Lose: w.lose}
+func (w *whatIfFlags) read(c *cobra.Command) (readiness.CapacityWhatIf, error) {
+	out := readiness.CapacityWhatIf{AddNodes: w.addNodes, Like: w.like, Remove: w.remove, Lose: w.lose}
 	if c.Flags().Changed("add-nodes") {
 		switch {
 		case w.addNodes < 1 || w.addNodes > most:

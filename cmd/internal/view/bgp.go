@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/status"
 )
 
 // BGP shows both ends of each session with a BIG-IP, and counts the sessions between hosts.
-func (v View) BGP(s provision.BGPStatus, f Format) error {
+func (v View) BGP(s status.BGPStatus, f Format) error {
 	if f == JSON {
 		return v.json(s)
 	}
@@ -42,7 +42,7 @@ func (v View) BGP(s provision.BGPStatus, f Format) error {
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
-func meshLines(b *strings.Builder, mesh []provision.MeshStatus) {
+func meshLines(b *strings.Builder, mesh []status.MeshStatus) {
 	up, want := 0, 0
 	var bad []string
 	for _, m := range mesh {
@@ -61,7 +61,7 @@ func meshLines(b *strings.Builder, mesh []provision.MeshStatus) {
 }
 
 // bigIPSummary is a BIG-IP in one line.
-func bigIPSummary(f5 provision.BigIPStatus) string {
+func bigIPSummary(f5 status.BigIPStatus) string {
 	up := 0
 	for _, s := range f5.Sessions {
 		if s.Up() {
@@ -80,14 +80,14 @@ func bigIPSummary(f5 provision.BigIPStatus) string {
 	return text + " at the hosts' end; its own is unverified: " + brief(f5.Why)
 }
 
-func hostEnd(s provision.BGPSession) string {
+func hostEnd(s status.BGPSession) string {
 	if s.AtHost == nil {
 		return "not known: " + brief(s.Why)
 	}
 	return oneEnd(s.AtHost, "since")
 }
 
-func bigIPEnd(f5 provision.BigIPStatus, s provision.BGPSession) string {
+func bigIPEnd(f5 status.BigIPStatus, s status.BGPSession) string {
 	if !f5.Verified || s.AtBigIP == nil {
 		return "unverified"
 	}
@@ -95,7 +95,7 @@ func bigIPEnd(f5 provision.BigIPStatus, s provision.BGPSession) string {
 }
 
 // oneEnd formats one end of a session. Hosts report "since" when it is up, BIG-IPs "for" how long.
-func oneEnd(e *provision.BGPEnd, word string) string {
+func oneEnd(e *status.BGPEnd, word string) string {
 	if e.Up() {
 		prefixes := "prefixes"
 		if e.Prefixes == 1 {

@@ -5,28 +5,28 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 type capacityReportJSON struct {
 	SchemaVersion int                       `json:"schema_version"`
 	Cluster       string                    `json:"cluster"`
 	Tier          int                       `json:"tier"`
-	Worst         provision.CapacityStatus  `json:"worst"` // of what is not waived
-	Summary       provision.CapacitySummary `json:"summary"`
+	Worst         readiness.CapacityStatus  `json:"worst"` // of what is not waived
+	Summary       readiness.CapacitySummary `json:"summary"`
 	Checks        []capacityJSON            `json:"checks"`
 	Problems      []problem                 `json:"problems"` // of waivers
 	Warnings      []string                  `json:"warnings"`
 	Away          map[string]string         `json:"away"` // and why
 	Supposed      []string                  `json:"supposed"`
-	Growth        *provision.CapacityGrowth `json:"growth,omitempty"`
+	Growth        *readiness.CapacityGrowth `json:"growth,omitempty"`
 }
 
 // Capacity shows a capacity report: what the cluster can hold, and what it needs to.
-func (v View) Capacity(r provision.CapacityReport, f Format) error {
+func (v View) Capacity(r readiness.CapacityReport, f Format) error {
 	if f == JSON {
 		return v.json(capacityReportJSON{
-			SchemaVersion: 1, Cluster: r.Cluster.Name, Tier: r.Tier, Worst: provision.CapacityWorst(r.Checks), Summary: r.Summary,
+			SchemaVersion: 1, Cluster: r.Cluster.Name, Tier: r.Tier, Worst: readiness.CapacityWorst(r.Checks), Summary: r.Summary,
 			Checks: capacityChecksJSON(r.Checks), Problems: problemsJSON(r.Notes), Warnings: list(r.Warnings), Away: reasons(r.Away),
 			Supposed: list(r.Supposed), Growth: r.Growth,
 		})
@@ -51,7 +51,7 @@ func (v View) Capacity(r provision.CapacityReport, f Format) error {
 	return v.Line(b.String())
 }
 
-func summaryRows(s provision.CapacitySummary) []string {
+func summaryRows(s readiness.CapacitySummary) []string {
 	a := s.Addresses
 	rows := []string{
 		fmt.Sprintf("pods\t%d addresses in %s, %d blocks of /%d; %d may be needed", a.Pods, a.PodCIDR, a.Blocks, a.BlockSize, a.BlocksUsed),
@@ -85,7 +85,7 @@ func cores(m inventory.MilliCPU) string {
 	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%.2f", float64(m)/1000), "0"), ".")
 }
 
-func domainRows(s provision.CapacitySummary) []string {
+func domainRows(s readiness.CapacitySummary) []string {
 	rows := []string{"FAILURE DOMAIN\tMASTERS\tNODES\tCPU\tMEMORY"}
 	for _, d := range s.Domains {
 		name, cpu, memory := d.Name, "-", "-"
@@ -102,11 +102,11 @@ func domainRows(s provision.CapacitySummary) []string {
 
 // checksText is a line for each check that passes, and a paragraph for each that does
 // not.
-func checksText(checks []provision.CapacityCheck) string {
+func checksText(checks []readiness.CapacityCheck) string {
 	var b strings.Builder
 	rows := []string{}
 	for _, c := range checks {
-		if c.Status == provision.CapacityPass {
+		if c.Status == readiness.CapacityPass {
 			rows = append(rows, fmt.Sprintf("PASS\t%s\t%s\t(threshold: %s)", c.ID, c.Measured, c.Threshold))
 		}
 	}
@@ -114,7 +114,7 @@ func checksText(checks []provision.CapacityCheck) string {
 		table(&b, rows)
 		b.WriteString("\n")
 	}
-	if text := problemsText(provision.CapacityProblems(checks)); text != "" {
+	if text := problemsText(readiness.CapacityProblems(checks)); text != "" {
 		b.WriteString(text + "\n")
 	}
 	return b.String()
@@ -123,7 +123,7 @@ func checksText(checks []provision.CapacityCheck) string {
 // capacityTitle is the heading of capacity problems in the output of other commands.
 const capacityTitle = "\ncapacity (`drover capacity` shows all checks)\n"
 
-func capacityChecksJSON(checks []provision.CapacityCheck) []capacityJSON {
+func capacityChecksJSON(checks []readiness.CapacityCheck) []capacityJSON {
 	out := []capacityJSON{}
 	for _, check := range checks {
 		out = append(out, capacityJSON{check, place(check.At)})
@@ -133,11 +133,11 @@ func capacityChecksJSON(checks []provision.CapacityCheck) []capacityJSON {
 
 type checksJSON struct {
 	SchemaVersion int                      `json:"schema_version"`
-	Checks        []provision.CapacityRule `json:"checks"`
+	Checks        []readiness.CapacityRule `json:"checks"`
 }
 
 // CapacityChecks shows the reference of capacity's checks.
-func (v View) CapacityChecks(rules []provision.CapacityRule, f Format) error {
+func (v View) CapacityChecks(rules []readiness.CapacityRule, f Format) error {
 	if f == JSON {
 		return v.json(checksJSON{1, rules})
 	}
@@ -159,15 +159,15 @@ func (v View) CapacityChecks(rules []provision.CapacityRule, f Format) error {
 // tiers describes the input of each tier of the capacity checks.
 var tiers = []string{"the inventory alone", "what the hosts are, and what the cluster's pods ask for", "measurements on the hosts"}
 
-func capacityCounts(checks []provision.CapacityCheck) string {
-	counts, waived := map[provision.CapacityStatus]int{}, 0
+func capacityCounts(checks []readiness.CapacityCheck) string {
+	counts, waived := map[readiness.CapacityStatus]int{}, 0
 	for _, c := range checks {
 		counts[c.Status]++
 		if c.Waived != nil {
 			waived++
 		}
 	}
-	text := fmt.Sprintf("%d PASS, %d WARN, %d FAIL", counts[provision.CapacityPass], counts[provision.CapacityWarn], counts[provision.CapacityFail])
+	text := fmt.Sprintf("%d PASS, %d WARN, %d FAIL", counts[readiness.CapacityPass], counts[readiness.CapacityWarn], counts[readiness.CapacityFail])
 	if waived > 0 {
 		text += fmt.Sprintf(" (%d waived)", waived)
 	}

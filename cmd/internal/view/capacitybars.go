@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // bar is a usage bar of the HTML report, with its caption. The lengths are SVG percentages; an empty one
@@ -77,7 +77,7 @@ type domainRow struct {
 	Bars             []bar
 }
 
-func domainsOf(r provision.CapacityReport) domainSection {
+func domainsOf(r readiness.CapacityReport) domainSection {
 	s := r.Summary
 	out := domainSection{Lost: fmt.Sprintf("%s may be lost.", count(s.Tolerate, "failure domain"))}
 	if s.Allocatable != nil {
@@ -85,7 +85,7 @@ func domainsOf(r provision.CapacityReport) domainSection {
 	}
 	var cpu, memory int64
 	for _, d := range s.Domains {
-		for _, room := range []*provision.CapacityRoom{d.Allocatable, d.Running} {
+		for _, room := range []*readiness.CapacityRoom{d.Allocatable, d.Running} {
 			if room != nil {
 				cpu, memory = max(cpu, int64(room.CPU)), max(memory, int64(room.Memory))
 			}
@@ -108,8 +108,8 @@ func domainsOf(r provision.CapacityReport) domainSection {
 }
 
 // domainBars are on one scale for all domains, so that they can be compared.
-func domainBars(d provision.CapacityDomain, cpu, memory int64) []bar {
-	one := func(name, unit string, scale int64, of func(provision.CapacityRoom) int64, show func(int64) string) bar {
+func domainBars(d readiness.CapacityDomain, cpu, memory int64) []bar {
+	one := func(name, unit string, scale int64, of func(readiness.CapacityRoom) int64, show func(int64) string) bar {
 		has := of(*d.Allocatable)
 		if d.Running == nil {
 			return newBar(name, show(has)+unit+"; usage is unknown", amounts{has: has, scale: scale})
@@ -118,7 +118,7 @@ func domainBars(d provision.CapacityDomain, cpu, memory int64) []bar {
 		return newBar(name, fmt.Sprintf("%s of %s%s taken (%s)", show(n), show(has), unit, share(n, has)), amounts{has, n, scale})
 	}
 	return []bar{
-		one("CPU", " cores", cpu, func(r provision.CapacityRoom) int64 { return int64(r.CPU) }, cpuText),
-		one("Memory", "", memory, func(r provision.CapacityRoom) int64 { return int64(r.Memory) }, gibibytes),
+		one("CPU", " cores", cpu, func(r readiness.CapacityRoom) int64 { return int64(r.CPU) }, cpuText),
+		one("Memory", "", memory, func(r readiness.CapacityRoom) int64 { return int64(r.Memory) }, gibibytes),
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // supposedText lists the what-if assumptions of a report.
@@ -16,7 +16,7 @@ func supposedText(supposed []string) string {
 }
 
 // fitText shows how many pods can be scheduled, and how many more of each declared workload could be.
-func fitText(s provision.CapacitySummary) string {
+func fitText(s readiness.CapacitySummary) string {
 	var b strings.Builder
 	if f := s.DeclaredFit; f != nil {
 		rows := []string{"WORKLOAD\tPODS\tPLACED\tMORE"}
@@ -29,7 +29,7 @@ func fitText(s provision.CapacitySummary) string {
 	var rows []string
 	for _, f := range []struct {
 		what string
-		*provision.CapacityFit
+		*readiness.CapacityFit
 	}{{"declared", s.DeclaredFit}, {"running", s.RunningFit}} {
 		if f.CapacityFit != nil {
 			rows = append(rows, f.what+"\t"+placedText(f.CapacityFit))
@@ -42,7 +42,7 @@ func fitText(s provision.CapacitySummary) string {
 	return b.String()
 }
 
-func placedText(f *provision.CapacityFit) string {
+func placedText(f *readiness.CapacityFit) string {
 	text := fmt.Sprintf("%d of %s find a place", f.Placed, count(f.Pods, "pod"))
 	if !f.Exact && f.Placed < f.Pods {
 		text += " in any order"
@@ -64,7 +64,7 @@ func placedText(f *provision.CapacityFit) string {
 }
 
 // growthText is how many nodes can be added, and what runs out first.
-func growthText(g *provision.CapacityGrowth) string {
+func growthText(g *readiness.CapacityGrowth) string {
 	if g == nil {
 		return ""
 	}

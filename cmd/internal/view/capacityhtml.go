@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // capacityFiles are the page's parts: each file defines the template of its name.
@@ -40,7 +40,7 @@ type capacityPage struct {
 }
 
 type capacityVerdict struct {
-	Status provision.CapacityStatus
+	Status readiness.CapacityStatus
 	Text   string
 }
 
@@ -55,15 +55,15 @@ type fact struct {
 
 // checkCard is the result of a check, with all subjects that have the same result.
 type checkCard struct {
-	provision.CapacityCheck
+	readiness.CapacityCheck
 	On, At string
 }
 
 // Bad reports whether the check did not pass.
-func (c checkCard) Bad() bool { return c.Status != provision.CapacityPass }
+func (c checkCard) Bad() bool { return c.Status != readiness.CapacityPass }
 
 // CapacityHTML writes a capacity report as a self-contained HTML page.
-func (v View) CapacityHTML(r provision.CapacityReport, made Made) error {
+func (v View) CapacityHTML(r readiness.CapacityReport, made Made) error {
 	t, err := template.ParseFS(capacityFiles, "capacitypage/*.html")
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (v View) CapacityHTML(r provision.CapacityReport, made Made) error {
 	return err
 }
 
-func (v View) capacityPage(r provision.CapacityReport, made Made) capacityPage {
+func (v View) capacityPage(r readiness.CapacityReport, made Made) capacityPage {
 	return capacityPage{
 		Made: made, Cluster: r.Cluster.Name, Tier: r.Tier, TierText: tiersText(r.Tier), Counts: capacityCounts(r.Checks),
 		Verdict: judgement(r), Supposed: v.cleanAll(r.Supposed), Unknown: v.unknown(r), Summary: facts(r.Summary),
@@ -100,24 +100,24 @@ func (v View) cleanAll(texts []string) []string {
 }
 
 // judgement returns the overall result. It says so if data was missing or the report rests on assumptions.
-func judgement(r provision.CapacityReport) capacityVerdict {
-	counts := map[provision.CapacityStatus]int{}
+func judgement(r readiness.CapacityReport) capacityVerdict {
+	counts := map[readiness.CapacityStatus]int{}
 	for _, c := range r.Checks {
 		if c.Waived == nil {
 			counts[c.Status]++
 		}
 	}
-	out := capacityVerdict{Status: provision.CapacityWorst(r.Checks)}
+	out := capacityVerdict{Status: readiness.CapacityWorst(r.Checks)}
 	switch n := counts[out.Status]; {
-	case out.Status == provision.CapacityFail && n == 1:
+	case out.Status == readiness.CapacityFail && n == 1:
 		out.Text = "The cluster cannot hold what it must: 1 check fails."
-	case out.Status == provision.CapacityFail:
+	case out.Status == readiness.CapacityFail:
 		out.Text = fmt.Sprintf("The cluster cannot hold what it must: %d checks fail.", n)
-	case out.Status == provision.CapacityWarn && n == 1:
+	case out.Status == readiness.CapacityWarn && n == 1:
 		out.Text = "Nothing fails that is not waived; 1 check warns."
-	case out.Status == provision.CapacityWarn:
+	case out.Status == readiness.CapacityWarn:
 		out.Text = fmt.Sprintf("Nothing fails that is not waived; %d checks warn.", n)
-	case slices.ContainsFunc(r.Checks, func(c provision.CapacityCheck) bool { return c.Waived != nil }):
+	case slices.ContainsFunc(r.Checks, func(c readiness.CapacityCheck) bool { return c.Waived != nil }):
 		out.Text = "But for what is waived, the cluster can hold what it must, by every check that was made."
 	default:
 		out.Text = "The cluster can hold what it must, by every check that was made."
@@ -134,7 +134,7 @@ func judgement(r provision.CapacityReport) capacityVerdict {
 }
 
 // unknown lists the data that the report lacks, and problems with waivers.
-func (v View) unknown(r provision.CapacityReport) []note {
+func (v View) unknown(r readiness.CapacityReport) []note {
 	var notes []note
 	for _, name := range slices.Sorted(maps.Keys(r.Away)) {
 		notes = append(notes, note{On: name, Text: "could not be asked: " + v.clean(r.Away[name].Error())})
@@ -153,7 +153,7 @@ func (v View) unknown(r provision.CapacityReport) []note {
 }
 
 // facts returns the rows of the summary section.
-func facts(s provision.CapacitySummary) []fact {
+func facts(s readiness.CapacitySummary) []fact {
 	a := s.Addresses
 	all := []fact{
 		{Name: "Hosts", Text: fmt.Sprintf("%s and %s in %s, of which %d may be lost; profile %s",
@@ -185,7 +185,7 @@ func facts(s provision.CapacitySummary) []fact {
 }
 
 // domainsText counts the named failure domains, and the hosts without one.
-func domainsText(domains []provision.CapacityDomain) string {
+func domainsText(domains []readiness.CapacityDomain) string {
 	n, unassigned := len(domains), 0
 	for _, d := range domains {
 		if d.Name == "" {
@@ -200,7 +200,7 @@ func domainsText(domains []provision.CapacityDomain) string {
 }
 
 // peeringText describes the counts of a BIG-IP that have no limit, and therefore no bar.
-func peeringText(f5 provision.CapacityPeering) string {
+func peeringText(f5 readiness.CapacityPeering) string {
 	var parts []string
 	if f5.MaxPeers == 0 {
 		parts = append(parts, count(f5.Sessions, "BGP session")+" (the inventory sets no limit)")
@@ -213,7 +213,7 @@ func peeringText(f5 provision.CapacityPeering) string {
 
 // asking returns a row with the pods' requests, and bars against the allocatable resources if those are
 // known.
-func asking(name, subject string, asks provision.CapacityRoom, room *provision.CapacityRoom) fact {
+func asking(name, subject string, asks readiness.CapacityRoom, room *readiness.CapacityRoom) fact {
 	f := fact{Name: name, Text: fmt.Sprintf("%s for %s", subject, roomText(asks))}
 	if room != nil {
 		f.Bars = bars(
@@ -224,14 +224,14 @@ func asking(name, subject string, asks provision.CapacityRoom, room *provision.C
 	return f
 }
 
-func roomText(r provision.CapacityRoom) string {
+func roomText(r readiness.CapacityRoom) string {
 	return cores(r.CPU) + " CPU and " + gibibytes(int64(r.Memory))
 }
 
 func cpuText(milli int64) string { return cores(inventory.MilliCPU(milli)) }
 
 // checkCards returns the checks, worst first. Equal results of several hosts share a card.
-func (v View) checkCards(checks []provision.CapacityCheck) []checkCard {
+func (v View) checkCards(checks []readiness.CapacityCheck) []checkCard {
 	type same struct{ status, id, measured, threshold, formula, fix, waived string }
 	var cards []checkCard
 	at := map[same]int{}
@@ -250,7 +250,7 @@ func (v View) checkCards(checks []provision.CapacityCheck) []checkCard {
 		cards[i].On, cards[i].At = cards[i].On+", "+v.clean(c.Subject), ""
 	}
 	order := func(c checkCard) int {
-		rank := slices.Index([]provision.CapacityStatus{provision.CapacityFail, provision.CapacityWarn, provision.CapacityPass}, c.Status) * 2
+		rank := slices.Index([]readiness.CapacityStatus{readiness.CapacityFail, readiness.CapacityWarn, readiness.CapacityPass}, c.Status) * 2
 		if c.Waived != nil {
 			rank++
 		}
@@ -260,7 +260,7 @@ func (v View) checkCards(checks []provision.CapacityCheck) []checkCard {
 	return cards
 }
 
-func (v View) checkCard(c provision.CapacityCheck) checkCard {
+func (v View) checkCard(c readiness.CapacityCheck) checkCard {
 	card := checkCard{CapacityCheck: c, On: v.clean(c.Subject), At: place(c.At)}
 	for _, text := range []*string{&card.Measured, &card.Threshold, &card.Formula, &card.Source, &card.Fix} {
 		*text = v.clean(*text)

@@ -12,72 +12,72 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // markup is text that hosts and inventories may hold.
 const markup = `"><script src=//evil.example/x.js></script><img src=x onerror=alert(1)> </style>'`
 
-func room(cpu int, memory int64, hosts int) *provision.CapacityRoom {
-	return &provision.CapacityRoom{CPU: inventory.MilliCPU(cpu), Memory: inventory.Bytes(memory << 30), Hosts: hosts}
+func room(cpu int, memory int64, hosts int) *readiness.CapacityRoom {
+	return &readiness.CapacityRoom{CPU: inventory.MilliCPU(cpu), Memory: inventory.Bytes(memory << 30), Hosts: hosts}
 }
 
-func checked(id string, s provision.CapacityStatus, subject, measured, threshold, fix string) provision.CapacityCheck {
-	return provision.CapacityCheck{
+func checked(id string, s readiness.CapacityStatus, subject, measured, threshold, fix string) readiness.CapacityCheck {
+	return readiness.CapacityCheck{
 		ID: id, Tier: 1, Subject: subject, Status: s, Measured: measured, Threshold: threshold, Fix: fix,
 		Formula: "what is measured ÷ what there is", Source: "Kubernetes, Considerations for large clusters: https://kubernetes.io/docs/setup/best-practices/cluster-large/",
 	}
 }
 
 // capacityOf is a report that has one of everything.
-func capacityOf() provision.CapacityReport {
+func capacityOf() readiness.CapacityReport {
 	long := strings.Repeat("node", 40) // there is no place to break it at
-	waived := checked("master-memory", provision.CapacityFail, "kube-master-1", "3.8 GiB", "8 GiB (standard)", "give the host more memory")
-	waived.Waived = &provision.CapacityWaived{Reason: "more is <ordered>: " + long, Until: "2027-01-31"}
+	waived := checked("master-memory", readiness.CapacityFail, "kube-master-1", "3.8 GiB", "8 GiB (standard)", "give the host more memory")
+	waived.Waived = &readiness.CapacityWaived{Reason: "more is <ordered>: " + long, Until: "2027-01-31"}
 	at := &diag.Range{File: "/etc/drover/inventory.d/20-nodes.hcl"}
 	at.Start.Line, at.Start.Column = 12, 3
-	placed := checked("pod-blocks", provision.CapacityWarn, "", "870 blocks", "1024 blocks, warning above 819", "choose a larger pod_cidr")
+	placed := checked("pod-blocks", readiness.CapacityWarn, "", "870 blocks", "1024 blocks, warning above 819", "choose a larger pod_cidr")
 	placed.At = at
-	return provision.CapacityReport{
+	return readiness.CapacityReport{
 		Cluster: &inventory.Cluster{Name: "prod1"}, Tier: 1,
 		Supposed: []string{"1.5 times the pods that are declared, and that run", "workload " + long + " declared: 3 pods of " + markup, "hunter2 removed"},
 		Growth:   growthOf(long),
-		Summary: provision.CapacitySummary{
+		Summary: readiness.CapacitySummary{
 			Masters: 3, Nodes: 12, Profile: "standard", Tolerate: 1,
-			Domains: []provision.CapacityDomain{
+			Domains: []readiness.CapacityDomain{
 				{Name: "", Masters: 1},
 				{Name: "esx-01", Masters: 1, Nodes: 5, Allocatable: room(38500, 140, 5), Running: room(12250, 61, 0)},
 				{Name: "esx-02", Masters: 1, Nodes: 5, Allocatable: room(30000, 120, 5), Running: room(33000, 119, 0)},
 				{Name: long, Nodes: 2, Allocatable: room(8000, 30, 2), Running: room(0, 0, 0)},
 				{Name: markup, Nodes: 1, Allocatable: room(2000, 8, 1)},
 			},
-			Addresses: provision.CapacityAddresses{
+			Addresses: readiness.CapacityAddresses{
 				PodCIDR: "10.100.0.0/16", Pods: 65536, BlockSize: 26, Blocks: 1024, BlocksUsed: 870, ServiceCIDR: "10.101.0.0/16", Services: 65536,
 			},
 			Mesh: 105,
-			BigIPs: []provision.CapacityPeering{
+			BigIPs: []readiness.CapacityPeering{
 				{Name: "f5-a", Sessions: 15, MaxPeers: 64, Routes: 871, MaxRoutes: 800}, {Name: long, Sessions: 15, Routes: 871},
 			},
 			Pods: 183, Declared: *room(60000, 240, 0), Allocatable: room(78500, 298, 13), Running: room(45250, 180, 0),
-			DeclaredFit: &provision.CapacityFit{
+			DeclaredFit: &readiness.CapacityFit{
 				Pods: 183, Placed: 171, Without: []string{"esx-01"}, Left: 98, Tried: true, Unseen: 1,
-				Workloads: []provision.CapacityWorkloadFit{
+				Workloads: []readiness.CapacityWorkloadFit{
 					{Name: "web", Pods: 120, Placed: 120, More: 38}, {Name: "batch", Pods: 60, Placed: 51, More: 2, Why: "9 pods lack memory: " + markup},
 					{Name: long, Pods: 0, Placed: 0, More: 7}, {Name: markup, Pods: 3},
 				},
 			},
-			RunningFit: &provision.CapacityFit{
-				Pods: 90, Placed: 90, Exact: true, Without: []string{long, markup}, Left: 90, Workloads: []provision.CapacityWorkloadFit{},
+			RunningFit: &readiness.CapacityFit{
+				Pods: 90, Placed: 90, Exact: true, Without: []string{long, markup}, Left: 90, Workloads: []readiness.CapacityWorkloadFit{},
 			},
 		},
-		Checks: []provision.CapacityCheck{
-			checked("quorum", provision.CapacityPass, "", long, "a majority after 1 is lost", ""),
+		Checks: []readiness.CapacityCheck{
+			checked("quorum", readiness.CapacityPass, "", long, "a majority after 1 is lost", ""),
 			placed,
-			checked("bigip-routes", provision.CapacityFail, "f5-a", "871 routes", "800 routes", "raise max_routes, or use larger blocks"),
+			checked("bigip-routes", readiness.CapacityFail, "f5-a", "871 routes", "800 routes", "raise max_routes, or use larger blocks"),
 			waived,
-			checked("node-disk", provision.CapacityWarn, "kube-node-1", "12 % free", "15 %", "make room on "+long),
-			checked("node-disk", provision.CapacityWarn, long, "12 % free", "15 %", "make room on "+long),
-			checked("workload-fits", provision.CapacityPass, markup, "one pod asks for "+markup, "1 host", ""),
+			checked("node-disk", readiness.CapacityWarn, "kube-node-1", "12 % free", "15 %", "make room on "+long),
+			checked("node-disk", readiness.CapacityWarn, long, "12 % free", "15 %", "make room on "+long),
+			checked("workload-fits", readiness.CapacityPass, markup, "one pod asks for "+markup, "1 host", ""),
 		},
 		Notes: diag.Problems{{
 			Code: "capacity-waiver-expired", Summary: "the waiver of node-swap has expired", Detail: "its last day was 2020-12-31",
@@ -89,16 +89,16 @@ func capacityOf() provision.CapacityReport {
 }
 
 // growthOf has one of each kind of limit.
-func growthOf(long string) *provision.CapacityGrowth {
-	return &provision.CapacityGrowth{Like: "kube-node-1", First: []int{2}, Limits: []provision.CapacityLimit{
-		{Check: "pod-blocks", Nodes: 154, Status: provision.CapacityFail, Measured: "1030 blocks", Threshold: "1024 blocks"},
-		{Check: "service-cidr", Nodes: 4986, Never: true, Status: provision.CapacityPass, Measured: "65536 addresses", Threshold: "apart from all else"},
-		{Check: "bigip-routes", Subject: "f5-a", Over: true, Status: provision.CapacityFail, Measured: "871 routes", Threshold: "800 routes"},
-		{Check: "bigip-sessions", Subject: long, Nodes: 1, Status: provision.CapacityFail, Measured: markup, Threshold: "16 sessions"},
+func growthOf(long string) *readiness.CapacityGrowth {
+	return &readiness.CapacityGrowth{Like: "kube-node-1", First: []int{2}, Limits: []readiness.CapacityLimit{
+		{Check: "pod-blocks", Nodes: 154, Status: readiness.CapacityFail, Measured: "1030 blocks", Threshold: "1024 blocks"},
+		{Check: "service-cidr", Nodes: 4986, Never: true, Status: readiness.CapacityPass, Measured: "65536 addresses", Threshold: "apart from all else"},
+		{Check: "bigip-routes", Subject: "f5-a", Over: true, Status: readiness.CapacityFail, Measured: "871 routes", Threshold: "800 routes"},
+		{Check: "bigip-sessions", Subject: long, Nodes: 1, Status: readiness.CapacityFail, Measured: markup, Threshold: "16 sessions"},
 	}}
 }
 
-func page(t *testing.T, r provision.CapacityReport) []byte {
+func page(t *testing.T, r readiness.CapacityReport) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	v := view.View{Out: &out, Clean: func(s string) string { return strings.ReplaceAll(s, "hunter2", "(secret)") }}
@@ -111,8 +111,8 @@ func page(t *testing.T, r provision.CapacityReport) []byte {
 
 func TestCapacityHTML(t *testing.T) {
 	golden(t, "capacity.html", page(t, capacityOf()))
-	bare := provision.CapacityReport{Cluster: &inventory.Cluster{Name: "c"}, Summary: provision.CapacitySummary{
-		Masters: 1, Profile: "lean", Domains: []provision.CapacityDomain{{Masters: 1}}, Addresses: capacityOf().Summary.Addresses,
+	bare := readiness.CapacityReport{Cluster: &inventory.Cluster{Name: "c"}, Summary: readiness.CapacitySummary{
+		Masters: 1, Profile: "lean", Domains: []readiness.CapacityDomain{{Masters: 1}}, Addresses: capacityOf().Summary.Addresses,
 	}}
 	golden(t, "capacity-bare.html", page(t, bare))
 }
@@ -289,10 +289,10 @@ func TestCapacityHTMLSaysWhatFitsIsNotKnown(t *testing.T) {
 	nothing.Summary.Pods = 0
 	safe := capacityOf()
 	safe.Summary.Tolerate = 0
-	safe.Summary.RunningFit = &provision.CapacityFit{Pods: 1, Placed: 1, Exact: true}
+	safe.Summary.RunningFit = &readiness.CapacityFit{Pods: 1, Placed: 1, Exact: true}
 	untold := capacityOf()
 	untold.Summary.DeclaredFit.Without = []string{"kube-node-7"} // in no domain, so one by itself
-	for want, r := range map[string]provision.CapacityReport{
+	for want, r := range map[string]readiness.CapacityReport{
 		"Not checked: tier 0 contacts no host.": early, "no host that takes ordinary pods has reported": none, "There is nothing to place": nothing,
 		"none may be lost.": safe, "Without failure domain kube-node-7": untold,
 	} {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // placedGroup is the result of simulating the scheduling of a set of pods. Why is set if there is no
@@ -26,7 +26,7 @@ type workloadRow struct {
 }
 
 // kindsOf returns the simulated sets of pods: the declared workloads and the running pods.
-func kindsOf(s provision.CapacitySummary) []kindOfPods {
+func kindsOf(s readiness.CapacitySummary) []kindOfPods {
 	var kinds []kindOfPods
 	if s.DeclaredFit != nil {
 		kinds = append(kinds, kindOfPods{"Declared workloads", s.DeclaredFit, s.Declared})
@@ -43,12 +43,12 @@ func kindsOf(s provision.CapacitySummary) []kindOfPods {
 
 type kindOfPods struct {
 	name string
-	fit  *provision.CapacityFit
-	asks provision.CapacityRoom
+	fit  *readiness.CapacityFit
+	asks readiness.CapacityRoom
 }
 
 // unplaced says why scheduling was not simulated, or returns "" if it was.
-func unplaced(r provision.CapacityReport) string {
+func unplaced(r readiness.CapacityReport) string {
 	s := r.Summary
 	switch {
 	case r.Tier == 0:
@@ -62,7 +62,7 @@ func unplaced(r provision.CapacityReport) string {
 }
 
 // fits returns the scheduling results with all hosts available.
-func (v View) fits(r provision.CapacityReport) []placedGroup {
+func (v View) fits(r readiness.CapacityReport) []placedGroup {
 	var groups []placedGroup
 	if why := unplaced(r); why != "" {
 		groups = append(groups, placedGroup{Why: why})
@@ -86,7 +86,7 @@ func (v View) fits(r provision.CapacityReport) []placedGroup {
 }
 
 // roomFor returns the bar of one workload. Each has its own scale, because their pods differ in size.
-func roomFor(w provision.CapacityWorkloadFit) bar {
+func roomFor(w readiness.CapacityWorkloadFit) bar {
 	text := fmt.Sprintf("%d of %s placed; room for %d more", w.Placed, count(w.Pods, "pod"), w.More)
 	has := w.Pods + w.More
 	if w.Placed < w.Pods { // show the shortage, even if another scheduling order would leave room
@@ -96,7 +96,7 @@ func roomFor(w provision.CapacityWorkloadFit) bar {
 }
 
 // headroom returns the scheduling results after the worst tolerated loss of failure domains.
-func (v View) headroom(r provision.CapacityReport) []placedGroup {
+func (v View) headroom(r readiness.CapacityReport) []placedGroup {
 	var groups []placedGroup
 	if why := unplaced(r); why != "" {
 		groups = append(groups, placedGroup{Why: why})
@@ -125,7 +125,7 @@ func (v View) headroom(r provision.CapacityReport) []placedGroup {
 	return groups
 }
 
-func lossText(f *provision.CapacityFit) string {
+func lossText(f *readiness.CapacityFit) string {
 	noun := "failure domain "
 	if len(f.Without) > 1 {
 		noun = "failure domains "
@@ -144,13 +144,13 @@ func lossText(f *provision.CapacityFit) string {
 
 // roomWithout returns the allocatable resources that remain without the lost failure domains. It returns
 // nil if they are unknown, as for a host without a domain, which counts as a domain of its own.
-func roomWithout(s provision.CapacitySummary, lost []string) *provision.CapacityRoom {
+func roomWithout(s readiness.CapacitySummary, lost []string) *readiness.CapacityRoom {
 	if s.Allocatable == nil {
 		return nil
 	}
 	left := *s.Allocatable
 	for _, name := range lost {
-		i := slices.IndexFunc(s.Domains, func(d provision.CapacityDomain) bool { return d.Name == name && name != "" })
+		i := slices.IndexFunc(s.Domains, func(d readiness.CapacityDomain) bool { return d.Name == name && name != "" })
 		if i < 0 {
 			return nil
 		}
@@ -169,12 +169,12 @@ type growthSection struct {
 
 // limitRow is how many more nodes one check allows. With says for how many nodes Measured was computed.
 type limitRow struct {
-	provision.CapacityLimit
+	readiness.CapacityLimit
 	Many, With string
 	First      bool
 }
 
-func (v View) growth(g *provision.CapacityGrowth) growthSection {
+func (v View) growth(g *readiness.CapacityGrowth) growthSection {
 	if g == nil {
 		return growthSection{}
 	}

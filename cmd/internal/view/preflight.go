@@ -8,18 +8,18 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 type factsJSON struct {
 	SchemaVersion int               `json:"schema_version"`
 	Cluster       string            `json:"cluster"`
-	Hosts         []provision.Facts `json:"hosts"`
+	Hosts         []readiness.Facts `json:"hosts"`
 	Away          map[string]string `json:"away"` // and why
 }
 
 // Facts shows the facts of the hosts; the text format has only the main ones.
-func (v View) Facts(s provision.Survey, f Format) error {
+func (v View) Facts(s readiness.Survey, f Format) error {
 	if f == JSON {
 		return v.json(factsJSON{1, s.Cluster.Name, s.Facts, reasons(s.Away)})
 	}
@@ -49,7 +49,7 @@ func reasons(away map[string]error) map[string]string {
 }
 
 // leastFree is the file system with the least room, of those that matter.
-func leastFree(h provision.Facts) string {
+func leastFree(h readiness.Facts) string {
 	if len(h.Disks) == 0 {
 		return "-"
 	}
@@ -68,7 +68,7 @@ func offset(d, e time.Duration) string {
 	return fmt.Sprintf("%+.3f ± %.3f s", d.Seconds(), e.Seconds())
 }
 
-func membership(h provision.Facts) string {
+func membership(h readiness.Facts) string {
 	switch {
 	case h.Drover.Member:
 		return "member"
@@ -88,7 +88,7 @@ type preflightJSON struct {
 }
 
 // Preflight shows what was found on the hosts that were asked.
-func (v View) Preflight(s provision.Survey, found diag.Problems, f Format) error {
+func (v View) Preflight(s readiness.Survey, found diag.Problems, f Format) error {
 	if f == JSON {
 		doc := preflightJSON{
 			SchemaVersion: 1, Cluster: s.Cluster.Name, Hosts: []string{}, Away: reasons(s.Away),
@@ -99,7 +99,7 @@ func (v View) Preflight(s provision.Survey, found diag.Problems, f Format) error
 		}
 		return v.json(doc)
 	}
-	text, judged := problemsText(found), provision.CapacityProblems(s.Capacity)
+	text, judged := problemsText(found), readiness.CapacityProblems(s.Capacity)
 	if len(judged) > 0 {
 		text += capacityTitle + problemsText(judged)
 	}
@@ -109,7 +109,7 @@ func (v View) Preflight(s provision.Survey, found diag.Problems, f Format) error
 	return v.Line(strings.TrimPrefix(text, "\n") + verdictOf(s, slices.Concat(found, judged)))
 }
 
-func verdictOf(s provision.Survey, found diag.Problems) string {
+func verdictOf(s readiness.Survey, found diag.Problems) string {
 	outcomes := map[string]int{}
 	for _, p := range found {
 		outcomes[outcome(p)]++

@@ -10,19 +10,19 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // What is found is told once, however many hosts have it; what is waived is told
 // with its reason.
 func TestPreflightText(t *testing.T) {
-	s := provision.Survey{Cluster: &inventory.Cluster{Name: "one"}, Away: map[string]error{"n300": errors.New("no route")}}
+	s := readiness.Survey{Cluster: &inventory.Cluster{Name: "one"}, Away: map[string]error{"n300": errors.New("no route")}}
 	at := diag.Range{File: "a.hcl", Start: diag.Pos{Line: 3, Column: 5}}
 	port := diag.Problem{Code: "port-taken", Host: "m1", Measured: "nginx", Wanted: "free", Summary: "port 6443 is taken", Fix: "stop it", At: &at}
 	found := diag.Problems{port}
 	for n := range 200 {
 		name := fmt.Sprintf("n%d", n)
-		s.Facts = append(s.Facts, provision.Facts{Host: name})
+		s.Facts = append(s.Facts, readiness.Facts{Host: name})
 		found = append(found, diag.Problem{Code: "dns-broken", Host: name, Severity: diag.Warning, Measured: "none", Wanted: "one", Summary: "no name server", Fix: "name one"})
 	}
 	port.Host, port.Waived = "n7", "it goes away next week"
@@ -52,12 +52,12 @@ func TestPreflightText(t *testing.T) {
 
 // What the hosts are too small for is told beside what stands in the way.
 func TestPreflightTellsOfCapacity(t *testing.T) {
-	check := provision.CapacityCheck{
-		ID: "master-cpu", Tier: 1, Subject: "m1", Status: provision.CapacityFail,
+	check := readiness.CapacityCheck{
+		ID: "master-cpu", Tier: 1, Subject: "m1", Status: readiness.CapacityFail,
 		Measured: "1 core", Threshold: "2 cores", Formula: "cores", Source: "kubeadm", Fix: "give it more",
 	}
-	s := provision.Survey{
-		Cluster: &inventory.Cluster{Name: "one"}, Facts: []provision.Facts{{Host: "m1"}}, Capacity: []provision.CapacityCheck{check},
+	s := readiness.Survey{
+		Cluster: &inventory.Cluster{Name: "one"}, Facts: []readiness.Facts{{Host: "m1"}}, Capacity: []readiness.CapacityCheck{check},
 	}
 	var out bytes.Buffer
 	if err := (view.View{Out: &out}).Preflight(s, nil, view.Text); err != nil {
@@ -67,12 +67,12 @@ func TestPreflightTellsOfCapacity(t *testing.T) {
 }
 
 func TestFactsText(t *testing.T) {
-	s := provision.Survey{Cluster: &inventory.Cluster{Name: "one"}, Away: map[string]error{"n2": errors.New("no route")}}
-	m := provision.Facts{Host: "m1", Kernel: "6.1.0", Arch: "x86_64", CPUs: 4, Memory: 8 << 30, Login: "ops", Sudo: true}
+	s := readiness.Survey{Cluster: &inventory.Cluster{Name: "one"}, Away: map[string]error{"n2": errors.New("no route")}}
+	m := readiness.Facts{Host: "m1", Kernel: "6.1.0", Arch: "x86_64", CPUs: 4, Memory: 8 << 30, Login: "ops", Sudo: true}
 	m.OS.ID, m.OS.Version, m.Clock.Offset, m.Clock.Error = "debian", "12", -1500*time.Millisecond, 20*time.Millisecond
 	n := m
 	n.Host, n.Login, n.Sudo, n.Drover.Member, n.Drover.Began = "n1", "root", false, true, true
-	s.Facts = []provision.Facts{m, n}
+	s.Facts = []readiness.Facts{m, n}
 	var out bytes.Buffer
 	if err := (view.View{Out: &out}).Facts(s, view.Text); err != nil {
 		t.Fatal(err)

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/status"
 )
 
 // schema is what a schema says of the fields of a document.
@@ -27,8 +27,8 @@ type schema struct {
 // those that always are.
 func TestSchemasHaveAllFields(t *testing.T) {
 	documents := map[string]any{
-		"bgp-status": provision.BGPStatus{}, "capacity": capacityReportJSON{}, "history": historyJSON{}, "lock-show": lockJSON{},
-		"plan": plan.Plan{}, "preflight": preflightJSON{}, "status": provision.Status{},
+		"bgp-status": status.BGPStatus{}, "capacity": capacityReportJSON{}, "history": historyJSON{}, "lock-show": lockJSON{},
+		"plan": plan.Plan{}, "preflight": preflightJSON{}, "status": status.Status{},
 	}
 	files, err := schemas.ReadDir(".")
 	if err != nil || len(files) != len(documents) {

@@ -7,15 +7,15 @@ import (
 	"text/tabwriter"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/listing"
+	"github.com/droverctl/drover/provision/status"
 )
 
 // maxRows is the number of rows above which only unhealthy ones are shown.
 const maxRows = 20
 
 // Status shows the health of a cluster.
-func (v View) Status(s provision.Status, f Format) error {
+func (v View) Status(s status.Status, f Format) error {
 	if f == JSON {
 		return v.json(s)
 	}
@@ -44,7 +44,7 @@ func table(b *strings.Builder, rows []string) {
 }
 
 // hosts writes a row per host; in a large cluster, only for unhealthy hosts.
-func hosts(b *strings.Builder, s provision.Status) {
+func hosts(b *strings.Builder, s status.Status) {
 	rows := []string{"\nHOST\tROLE\tNODE\tCOMPONENTS\tCERTIFICATES\tBGP"}
 	left := 0
 	for i, h := range s.Hosts {
@@ -63,7 +63,7 @@ func hosts(b *strings.Builder, s provision.Status) {
 	}
 }
 
-func hostRow(s provision.Status, i int) (row string, well bool) {
+func hostRow(s status.Status, i int) (row string, well bool) {
 	h := s.Hosts[i]
 	role := "node"
 	if h.Role == inventory.RoleMaster {
@@ -73,7 +73,7 @@ func hostRow(s provision.Status, i int) (row string, well bool) {
 	switch {
 	case h.Node.Why == "not known":
 		node = "not known"
-	case h.Node.Why == provision.NoNode:
+	case h.Node.Why == status.NoNode:
 		node = "NOT JOINED"
 	case !h.Node.Ready:
 		node = "NOT READY"
@@ -103,7 +103,7 @@ func hostRow(s provision.Status, i int) (row string, well bool) {
 		h.Node.Ready && h.Network == "" && len(h.UnreachedAPIs) == 0 && up == units && bgpHealthy && lasting(h.Certificates)
 }
 
-func soonest(certs []provision.Expiry) string {
+func soonest(certs []status.Expiry) string {
 	if len(certs) == 0 {
 		return "-"
 	}
@@ -117,12 +117,12 @@ func soonest(certs []provision.Expiry) string {
 // renewalDays is how many days before its expiry a certificate is renewed.
 const renewalDays = 30
 
-func lasting(certs []provision.Expiry) bool {
+func lasting(certs []status.Expiry) bool {
 	return len(certs) == 0 || certs[0].Why == "" && certs[0].DaysLeft >= renewalDays
 }
 
 // hostSessions counts the BGP sessions that a host reports.
-func hostSessions(b provision.BGPStatus, name string) (text string, well bool) {
+func hostSessions(b status.BGPStatus, name string) (text string, well bool) {
 	well = true
 	up, want := 0, 0
 	for _, f5 := range b.BigIPs {
@@ -155,7 +155,7 @@ func hostSessions(b provision.BGPStatus, name string) (text string, well bool) {
 }
 
 // components is a line for each component and version.
-func components(b *strings.Builder, hosts []provision.HostStatus) {
+func components(b *strings.Builder, hosts []status.HostStatus) {
 	type kind struct{ name, version string }
 	all, up := map[kind]int{}, map[kind]int{}
 	units := map[string]bool{}
@@ -199,7 +199,7 @@ func components(b *strings.Builder, hosts []provision.HostStatus) {
 }
 
 // summaries writes the cluster-wide lines: API, etcd, BIG-IPs, certificates and inventory.
-func summaries(b *strings.Builder, s provision.Status) {
+func summaries(b *strings.Builder, s status.Status) {
 	rows := []string{"\nAPI\t" + brief(s.API.Text)}
 	if s.Etcd.Quorum == "" {
 		rows = append(rows, "etcd\t"+brief(s.Etcd.Text))
@@ -228,9 +228,9 @@ func summaries(b *strings.Builder, s provision.Status) {
 	table(b, rows)
 }
 
-func certificateSummary(s provision.Status) string {
+func certificateSummary(s status.Status) string {
 	text := "none was seen"
-	var first provision.Expiry
+	var first status.Expiry
 	var where string
 	for _, h := range s.Hosts {
 		for _, c := range h.Certificates {
@@ -243,13 +243,13 @@ func certificateSummary(s provision.Status) string {
 		text = fmt.Sprintf("the first to end is %s on %s, in %d days", first.Name, where, first.DaysLeft)
 	}
 	if len(s.Authorities) > 0 {
-		ca := slices.MinFunc(s.Authorities, func(a, b provision.Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
+		ca := slices.MinFunc(s.Authorities, func(a, b status.Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
 		text += fmt.Sprintf("; of the authorities, %s, in %d days", ca.Name, ca.DaysLeft)
 	}
 	return text
 }
 
-func differences(d provision.Differences) string {
+func differences(d status.Differences) string {
 	switch {
 	case d.Why != "":
 		return "what differs from it is not known"

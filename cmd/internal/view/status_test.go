@@ -15,8 +15,8 @@ import (
 
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/status"
 )
 
 var update = flag.Bool("update", false, "write what the tests got as what they want")
@@ -39,38 +39,38 @@ func golden(t *testing.T, name string, got []byte) {
 }
 
 // well is a cluster in which all is.
-func well(masters, nodes int) provision.Status {
+func well(masters, nodes int) status.Status {
 	ends := time.Date(2027, 11, 23, 0, 0, 0, 0, time.UTC)
-	s := provision.Status{
+	s := status.Status{
 		SchemaVersion: 1, Cluster: "prod1", Standing: "existing", Strangers: []string{}, Problems: []string{},
-		API:         provision.Health{OK: true, Text: "ready"},
-		Authorities: []provision.Expiry{{Name: "ca", NotAfter: ends, DaysLeft: 3649}, {Name: "etcd/ca", NotAfter: ends, DaysLeft: 3649}},
-		Etcd: provision.EtcdStatus{
-			Health: provision.Health{OK: true, Text: "healthy"},
+		API:         status.Health{OK: true, Text: "ready"},
+		Authorities: []status.Expiry{{Name: "ca", NotAfter: ends, DaysLeft: 3649}, {Name: "etcd/ca", NotAfter: ends, DaysLeft: 3649}},
+		Etcd: status.EtcdStatus{
+			Health: status.Health{OK: true, Text: "healthy"},
 			Quorum: fmt.Sprintf("%[1]d of %[1]d members answer; quorum is %d", masters, masters/2+1), Leader: "kube-master-2",
-			Members: []provision.EtcdMember{},
+			Members: []status.EtcdMember{},
 		},
-		Inventory: provision.Differences{Things: 328, Pending: []provision.Pending{}},
-		BGP: provision.BGPStatus{SchemaVersion: 1, Cluster: "prod1", Mesh: []provision.MeshStatus{}, Others: []provision.OtherSession{}, BigIPs: []provision.BigIPStatus{
-			{Name: "f5-a", Address: netip.MustParseAddr("10.90.0.5"), AS: 64512, Manage: inventory.ManageSSH, Verified: true, Findings: []provision.BGPFinding{}},
-			{Name: "f5-b", Address: netip.MustParseAddr("10.90.0.6"), AS: 64600, Manage: inventory.ManageManual, Why: "it is managed by hand", Findings: []provision.BGPFinding{}},
+		Inventory: status.Differences{Things: 328, Pending: []status.Pending{}},
+		BGP: status.BGPStatus{SchemaVersion: 1, Cluster: "prod1", Mesh: []status.MeshStatus{}, Others: []status.OtherSession{}, BigIPs: []status.BigIPStatus{
+			{Name: "f5-a", Address: netip.MustParseAddr("10.90.0.5"), AS: 64512, Manage: inventory.ManageSSH, Verified: true, Findings: []status.BGPFinding{}},
+			{Name: "f5-b", Address: netip.MustParseAddr("10.90.0.6"), AS: 64600, Manage: inventory.ManageManual, Why: "it is managed by hand", Findings: []status.BGPFinding{}},
 		}},
 	}
 	add := func(name string, role inventory.Role, units ...string) {
-		h := provision.HostStatus{
-			Name: name, Role: role, Node: provision.NodeStatus{Ready: true},
-			Certificates: []provision.Expiry{{Name: "kube-proxy", NotAfter: ends, DaysLeft: 364}},
-			Components:   []provision.Component{{Name: "runc", Version: "1.3.6"}},
+		h := status.HostStatus{
+			Name: name, Role: role, Node: status.NodeStatus{Ready: true},
+			Certificates: []status.Expiry{{Name: "kube-proxy", NotAfter: ends, DaysLeft: 364}},
+			Components:   []status.Component{{Name: "runc", Version: "1.3.6"}},
 		}
 		for _, u := range units {
-			h.Components = append(h.Components, provision.Component{Name: u, Version: "1.37.2", Unit: u + ".service", State: "active"})
+			h.Components = append(h.Components, status.Component{Name: u, Version: "1.37.2", Unit: u + ".service", State: "active"})
 		}
 		s.Hosts = append(s.Hosts, h)
-		s.BGP.Mesh = append(s.BGP.Mesh, provision.MeshStatus{Host: name, Up: masters + nodes - 1, Want: masters + nodes - 1})
+		s.BGP.Mesh = append(s.BGP.Mesh, status.MeshStatus{Host: name, Up: masters + nodes - 1, Want: masters + nodes - 1})
 		for i := range s.BGP.BigIPs {
-			session := provision.BGPSession{Host: name, AtHost: &provision.BGPEnd{State: "Established", Since: "17:14:32", Prefixes: 1}}
+			session := status.BGPSession{Host: name, AtHost: &status.BGPEnd{State: "Established", Since: "17:14:32", Prefixes: 1}}
 			if s.BGP.BigIPs[i].Verified {
-				session.AtBigIP = &provision.BGPEnd{State: "Established", Since: "00:20:45", Prefixes: 2}
+				session.AtBigIP = &status.BGPEnd{State: "Established", Since: "00:20:45", Prefixes: 2}
 			}
 			s.BGP.BigIPs[i].Sessions = append(s.BGP.BigIPs[i].Sessions, session)
 		}
@@ -85,41 +85,41 @@ func well(masters, nodes int) provision.Status {
 }
 
 // hurt is the same with one of each kind of trouble.
-func hurt(s provision.Status) provision.Status {
+func hurt(s status.Status) status.Status {
 	last, other := len(s.Hosts)-1, len(s.Hosts)-2
 	name := s.Hosts[last].Name
 	s.Hosts[last].Components[2].State = "failed"
-	s.Hosts[last].Node = provision.NodeStatus{Why: "is not Ready: Kubelet stopped posting node status.", Cordoned: true}
+	s.Hosts[last].Node = status.NodeStatus{Why: "is not Ready: Kubelet stopped posting node status.", Cordoned: true}
 	s.Hosts[last].Certificates[0].DaysLeft = 12
-	s.Hosts[other] = provision.HostStatus{
+	s.Hosts[other] = status.HostStatus{
 		Name: s.Hosts[other].Name, Role: inventory.RoleNode, Away: "unreachable while connecting: i/o timeout",
-		Node: provision.NodeStatus{Ready: true}, Components: []provision.Component{}, Certificates: []provision.Expiry{},
+		Node: status.NodeStatus{Ready: true}, Components: []status.Component{}, Certificates: []status.Expiry{},
 	}
 	f5 := &s.BGP.BigIPs[0]
-	f5.Sessions[last].AtHost = &provision.BGPEnd{State: "Active", Reason: "Socket: Connection refused"}
-	f5.Sessions[last].AtBigIP = &provision.BGPEnd{State: "none"}
+	f5.Sessions[last].AtHost = &status.BGPEnd{State: "Active", Reason: "Socket: Connection refused"}
+	f5.Sessions[last].AtBigIP = &status.BGPEnd{State: "none"}
 	f5.Sessions[other].AtHost, f5.Sessions[other].Why = nil, "the host is away"
-	f5.Findings = []provision.BGPFinding{{Kind: "no-session", Host: name, Text: "10.90.0.22 is not among the neighbors"}}
-	s.BGP.Mesh[0] = provision.MeshStatus{Host: s.BGP.Mesh[0].Host, Up: s.BGP.Mesh[0].Want - 1, Want: s.BGP.Mesh[0].Want, Down: []string{name + ": Connect"}}
-	s.BGP.Mesh[other] = provision.MeshStatus{Host: s.Hosts[other].Name, Why: "the host is away"}
-	s.BGP.Others = []provision.OtherSession{{Host: "kube-master-1", Peer: "192.0.2.9", BGPEnd: provision.BGPEnd{State: "Established", Since: "12:00:00"}}}
+	f5.Findings = []status.BGPFinding{{Kind: "no-session", Host: name, Text: "10.90.0.22 is not among the neighbors"}}
+	s.BGP.Mesh[0] = status.MeshStatus{Host: s.BGP.Mesh[0].Host, Up: s.BGP.Mesh[0].Want - 1, Want: s.BGP.Mesh[0].Want, Down: []string{name + ": Connect"}}
+	s.BGP.Mesh[other] = status.MeshStatus{Host: s.Hosts[other].Name, Why: "the host is away"}
+	s.BGP.Others = []status.OtherSession{{Host: "kube-master-1", Peer: "192.0.2.9", BGPEnd: status.BGPEnd{State: "Established", Since: "12:00:00"}}}
 	s.Strangers = []string{"kube-node-old"}
-	s.Inventory.Pending = []provision.Pending{
+	s.Inventory.Pending = []status.Pending{
 		{ID: plan.NewID(name, "unit", "kubelet.service"), Action: plan.Update, Reason: "active is failed, not active"},
 	}
 	s.Inventory.Unseen = 2
-	s.Refusals = []provision.Refusal{{Host: "kube-master-1", Text: "kube-master-1 belongs to the cluster \"prod2\""}}
+	s.Refusals = []status.Refusal{{Host: "kube-master-1", Text: "kube-master-1 belongs to the cluster \"prod2\""}}
 	s.Problems = append([]string{"kube-node-old: it is a node of the cluster, but not in the inventory"}, s.BGP.Problems()...)
 	return s
 }
 
 func TestStatus(t *testing.T) {
 	down := well(3, 2)
-	down.API = provision.Health{Text: "no API server answers: kube-apiserver on kube-master-1: refused\nkube-apiserver on kube-master-2: refused"}
-	down.Etcd = provision.EtcdStatus{Health: provision.Health{Text: "etcd: list members: refused"}, Members: []provision.EtcdMember{}}
-	down.Inventory = provision.Differences{Why: "looking at x: refused", Pending: []provision.Pending{}}
+	down.API = status.Health{Text: "no API server answers: kube-apiserver on kube-master-1: refused\nkube-apiserver on kube-master-2: refused"}
+	down.Etcd = status.EtcdStatus{Health: status.Health{Text: "etcd: list members: refused"}, Members: []status.EtcdMember{}}
+	down.Inventory = status.Differences{Why: "looking at x: refused", Pending: []status.Pending{}}
 	down.Problems = []string{"etcd: " + down.Etcd.Text, "API: " + down.API.Text}
-	for name, s := range map[string]provision.Status{
+	for name, s := range map[string]status.Status{
 		"status-well.txt":     well(3, 2),
 		"status-hurt.txt":     hurt(well(3, 2)),
 		"status-many.txt":     well(3, 197),
@@ -154,7 +154,7 @@ func TestStatusOfAHostWithoutNetwork(t *testing.T) {
 }
 
 func TestBGP(t *testing.T) {
-	for name, s := range map[string]provision.Status{"bgp-well.txt": well(3, 2), "bgp-hurt.txt": hurt(well(3, 2))} {
+	for name, s := range map[string]status.Status{"bgp-well.txt": well(3, 2), "bgp-hurt.txt": hurt(well(3, 2))} {
 		var out bytes.Buffer
 		if err := (view.View{Out: &out}).BGP(s.BGP, view.Text); err != nil {
 			t.Fatal(err)

@@ -5,14 +5,14 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // Validation is what validate found.
 type Validation struct {
 	Cluster  *inventory.Cluster // nil: it could not be read
 	Problems diag.Problems
-	Capacity []provision.CapacityCheck
+	Capacity []readiness.CapacityCheck
 }
 
 type validationJSON struct {
@@ -21,12 +21,12 @@ type validationJSON struct {
 	Valid         bool                     `json:"valid"` // the inventory; capacity is judged apart
 	Problems      []problem                `json:"problems"`
 	Capacity      []capacityJSON           `json:"capacity"`
-	Worst         provision.CapacityStatus `json:"capacity_worst,omitempty"`
+	Worst         readiness.CapacityStatus `json:"capacity_worst,omitempty"`
 }
 
 // capacityJSON puts the place beside the check as the problems have it.
 type capacityJSON struct {
-	provision.CapacityCheck
+	readiness.CapacityCheck
 	At string `json:"at,omitempty"` // file:line:column
 }
 
@@ -37,7 +37,7 @@ func (v View) Validation(found Validation, f Format) error {
 	}
 	problems := append(diag.Problems{}, found.Problems...)
 	if found.Cluster != nil {
-		judged := provision.CapacityProblems(found.Capacity)
+		judged := readiness.CapacityProblems(found.Capacity)
 		found.Cluster.Quote(judged)
 		for _, p := range groupProblems(judged) {
 			p.Summary = p.line("capacity")
@@ -68,7 +68,7 @@ func validationDocument(found Validation) validationJSON {
 	if found.Cluster == nil {
 		return doc
 	}
-	doc.Cluster, doc.Worst = found.Cluster.Name, provision.CapacityWorst(found.Capacity)
+	doc.Cluster, doc.Worst = found.Cluster.Name, readiness.CapacityWorst(found.Capacity)
 	doc.Capacity = capacityChecksJSON(found.Capacity)
 	return doc
 }

@@ -28,6 +28,12 @@ type Scope struct {
 	Upgrades bool
 	// Workloads says that pods are moved: they and their disruption budgets are read as well.
 	Workloads bool
+	// AnyState means that the command works whatever state the hosts and the cluster are in. What is wrong with
+	// them is a warning, and neither capacity nor the preflight is checked.
+	AnyState bool
+	// SkipUnreachable means that unreachable hosts are skipped for good: the report does not list them as work for
+	// the next run, and they are not the cause of a refusal.
+	SkipUnreachable bool
 }
 
 // Changes reports whether hosts are configured. Else it is the API's business alone, or hosts are reset.
@@ -94,4 +100,18 @@ func AllHosts(c *inventory.Cluster) []inventory.Host {
 		}
 	}
 	return hosts
+}
+
+// Leaves reports whether a machine leaves the cluster.
+func (s Scope) Leaves(name string) bool { return slices.Contains(s.Leaving, name) }
+
+// Replaces reports whether another machine replaces a host.
+func (s Scope) Replaces(name string) bool { return slices.Contains(s.Replaced, name) }
+
+// Remaining returns the inventory without the machines that leave.
+func (s Scope) Remaining(c *inventory.Cluster) *inventory.Cluster {
+	if len(s.Leaving) == 0 {
+		return c
+	}
+	return c.Without(func(h inventory.Host) bool { return s.Leaves(h.Name) })
 }

@@ -25,7 +25,7 @@ type Operation struct {
 
 // Scope returns all hosts, because all are needed to identify the cluster.
 func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	s := observed.Scope{Hosts: observed.AllHosts(c), Reset: o.Hosts, WithBackups: o.WithBackups}
+	s := observed.Scope{Hosts: observed.AllHosts(c), Reset: o.Hosts, WithBackups: o.WithBackups, AnyState: true, SkipUnreachable: true}
 	if len(s.Reset) == 0 {
 		s.Reset = inventory.Names(c.Hosts())
 	}

@@ -1,0 +1,113 @@
+package provision
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/engine"
+	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/report"
+)
+
+// Result is what happened when a plan was applied.
+type Result struct {
+	report.Report
+	// Rollbacks describe the state of each node that the run failed to take out of service.
+	Rollbacks []string
+}
+
+// Apply applies a plan and observes each resource again after its change. It stops if the lock is lost.
+func (l *Lock) Apply(p *Plan, sink report.Sink) Result {
+	if err := readKeys(l.Context(), l.client.fleet, p.found); err != nil {
+		return Result{Report: report.Report{Stopped: err}}
+	}
+	l.run.Gone, l.run.Leaving = p.removedWithoutReset(), p.machinesToRemove()
+	if l.recordStart(); len(l.run.Leaving) > 0 {
+		<-l.started // a run that resumes this one may find these machines only in the history
+	}
+	r := l.execute(p, sink)
+	recordReport(&l.run, r.Report)
+	l.run.Gone = p.removedMachines(r.Report, l.resetHosts)
+	return r
+}
+
+// execute runs the engine, and then the rollbacks.
+func (l *Lock) execute(p *Plan, sink report.Sink) Result {
+	c, ctx := l.client, l.Context()
+	source, api := c.source(p.found.Cluster), p.found.State.Access
+	api.Open() // from here on there is a cluster to ask
+	writers := map[string]host.Writer{}
+	for _, name := range c.fleet.Names() {
+		w, err := c.fleet.Writer(name, l.lease)
+		if err != nil {
+			return Result{Report: report.Report{Stopped: err}}
+		}
+		writers[name] = w
+	}
+	byID := p.proposal.Wanted.ByID()
+	releases := artifact.NewStore(fetcher(p.found.Cluster, c.options.Cache))
+	defer releases.Close() // what is in it has no name and can be had again
+	peers := artifactPeers(p.found.Cluster, p.Plan, byID, sink, c.options.Now)
+	if peers != nil {
+		defer peers.End(ctx)
+	}
+	e := engine.Engine{
+		Resources: byID, Env: resource.Env{Hosts: writers, Cluster: api, Releases: releases, Peers: peers},
+		Sink: sink, Now: c.options.Now, PerHost: c.options.PerHost, Grace: c.options.Grace, Look: source.Probe, ProbeScript: source.Script,
+	}
+	agents := c.fleet.PuppetAgents(l.lease, sink)
+	e.Enter, e.Leave = prepareHost(p.Plan, agents, writers), agents.Enable
+	r := recheckGates(ctx, e.Env, p, e.Run(ctx, p.Plan), sink, c.options.Now)
+	l.resetHosts = append(l.resetHosts, alreadyReset(p.Plan)...)
+	r.ByHand = manualBigIPs(p.found, p.Plan, r.Outcomes)
+	for _, h := range p.found.Scope.Hosts {
+		if p.Unreachable[h.Name] != nil && !p.found.Scope.SkipUnreachable {
+			r.Away = append(r.Away, h.Name)
+		}
+	}
+	return Result{Report: r, Rollbacks: rollBack(ctx, p, r)}
+}
+
+// prepareHost readies a host for its changes: its Puppet agent does not run, and its fact, which
+// tells of them when all are made, is marked until then.
+func prepareHost(p plan.Plan, agents *fleet.PuppetAgents, writers map[string]host.Writer) func(ctx context.Context, name string, waiting func(string)) error {
+	moves := map[string]bool{} // hosts' facts
+	for _, c := range p.Pending() {
+		if name := c.ID.Host(); c.ID == resource.FactID(name) && c.Before != nil {
+			moves[name] = true
+		}
+	}
+	return func(ctx context.Context, name string, waiting func(string)) error {
+		if err := agents.Disable(ctx, name, waiting); err != nil || !moves[name] {
+			return err
+		}
+		return resource.Changing(ctx, writers[name])
+	}
+}
+
+// readKeys reads the cluster's keys, for a run that signs something. Looking goes without.
+func readKeys(ctx context.Context, hosts *fleet.Fleet, found assess.Result) error {
+	b := found.State.Access.Bundle
+	if found.State.CAHolder == "" || b.HasKeys() || !found.Scope.Changes() {
+		return nil
+	}
+	master, err := hosts.SecretsReader(ctx, found.State.CAHolder)
+	if err != nil {
+		return err
+	}
+	read, err := trust.Read(ctx, master)
+	if err != nil {
+		return err
+	}
+	if read.UID() != found.State.UID {
+		return fmt.Errorf("%s has the keys of another cluster than a moment ago", found.State.CAHolder)
+	}
+	*b = *read
+	return nil
+}

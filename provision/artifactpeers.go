@@ -1,0 +1,41 @@
+package provision
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/fanout"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/report"
+)
+
+// artifactPeers is how the plan's releases spread among hosts, nil when each comes from the
+// origin.
+func artifactPeers(of *inventory.Cluster, p plan.Plan, byID map[plan.ID]resource.Resource, sink report.Sink, now func() time.Time) *fanout.Peers {
+	if !of.Artifacts.FanOut {
+		return nil
+	}
+	wanted := map[string]int{}
+	for _, c := range p.Pending() {
+		switch r := byID[c.ID].(type) {
+		case resource.Release:
+			wanted[r.Sum()]++
+		case resource.Artifact:
+			if !r.Staged {
+				wanted[r.Sum()]++
+			}
+		}
+	}
+	addresses := map[string]netip.Addr{}
+	for _, h := range of.Hosts() {
+		addresses[h.Name] = h.Address
+	}
+	return fanout.New(fanout.Config{
+		Dir: resource.OptDir + "/.fan-out", Port: uint16(of.Artifacts.FanOutPort), Addresses: addresses, Wanted: wanted,
+		Warn: func(name, text string) {
+			sink.Event(report.Event{Time: now(), Kind: report.Warning, Host: name, Text: text})
+		},
+	})
+}

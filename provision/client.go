@@ -1,0 +1,98 @@
+package provision
+
+import (
+	"context"
+	"time"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/observed"
+)
+
+// Options are what a run is told besides the inventory. The zero value is usable.
+type Options struct {
+	fleet.Options
+	// PerHost is how many changes run on one host at once; 0 is 4.
+	PerHost int
+	// Verify is whether every installed file is digested, to tell whether it is what was
+	// installed; else its size, times and inode tell.
+	Verify bool
+	// Grace is how long what is under way may take to end when the run is stopped;
+	// 0 is 30 s.
+	Grace time.Duration
+	// Cache is a directory for what is fetched again and again; "" is none.
+	Cache string
+
+	noDetails bool // plans get no details, which may take a second command on a host
+}
+
+func (o Options) withDefaults() Options {
+	if o.PerHost == 0 {
+		o.PerHost = 4
+	}
+	if o.Grace == 0 {
+		o.Grace = 30 * time.Second
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	return o
+}
+
+// Client works on one cluster. It owns the connections.
+type Client struct {
+	cluster *inventory.Cluster // as loaded
+	options Options
+	fleet   *fleet.Fleet
+	calico  map[string][]byte // Calico's release manifests, by version
+	last    *observed.State   // the latest observation, which holds the API client; nil before the first
+	lock    *Lock             // the latest lock; nil before the first
+}
+
+// NewClient returns a client that has no connections yet. The caller closes it.
+func NewClient(c *inventory.Cluster, o Options) *Client {
+	o = o.withDefaults()
+	return &Client{cluster: c, options: o, fleet: fleet.New(c, o.Options), calico: map[string][]byte{}}
+}
+
+// Close closes all connections.
+func (c *Client) Close() {
+	c.closeAPI()
+	c.fleet.Close()
+}
+
+func (c *Client) closeAPI() {
+	if c.last != nil {
+		c.last.Access.Close()
+	}
+}
+
+// source returns the means to observe a cluster over the client's connections.
+func (c *Client) source(of *inventory.Cluster) observed.Source {
+	return observed.Source{Cluster: of, Fleet: c.fleet, Now: c.options.Now, Permit: c.permit}
+}
+
+// permit is called before each write to the API or to etcd. It fails unless the client holds the lock.
+func (c *Client) permit(ctx context.Context) (context.Context, context.CancelFunc, error) {
+	if c.lock == nil {
+		return ctx, func() {}, fleet.ErrNotLocked
+	}
+	return c.lock.lease.Permit(ctx)
+}
+
+// runID returns the ID of the current run, or "" before the lock is acquired.
+func (c *Client) runID() string {
+	if c.lock == nil {
+		return ""
+	}
+	return c.lock.lease.Claim.Run
+}
+
+// reader returns a reader of a host, or nil if it is not connected.
+func (c *Client) reader(name string) host.Reader {
+	if c.fleet.Connected(name) {
+		return c.fleet.Reader(name)
+	}
+	return nil
+}

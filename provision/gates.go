@@ -1,0 +1,51 @@
+package provision
+
+import (
+	"context"
+	"time"
+
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/report"
+)
+
+// recheckGates looks again at the conditions that were met before the run: a change
+// somewhere else may have upset them for a while. Only what is well then is done.
+func recheckGates(ctx context.Context, w resource.Env, p *Plan, r report.Report, sink report.Sink, now func() time.Time) report.Report {
+	if len(r.Outcomes) == 0 || len(r.Failed()) > 0 {
+		return r
+	}
+	start := now()
+	gates := gatesOf(p.proposal.Wanted)
+	for _, c := range p.Changes {
+		gate, ok := gates[c.ID]
+		if !ok || c.Action != plan.NoOp {
+			continue
+		}
+		w.Waiting = func(text string) {
+			sink.Event(report.Event{Time: now(), Kind: report.Waiting, ID: c.ID, Action: c.Action, Text: text})
+		}
+		began := now()
+		if err := resource.Explained(ctx, gate, w, gate.Apply(ctx, w, c)); err != nil {
+			kind := report.Failed
+			if ctx.Err() != nil {
+				kind, r.Stopped = report.Cut, context.Cause(ctx)
+			}
+			took := now().Sub(began)
+			sink.Event(report.Event{Time: now(), Kind: kind, ID: c.ID, Action: c.Action, Err: err, Took: took})
+			r.Outcomes = append(r.Outcomes, report.Outcome{Change: c, Kind: kind, Err: err, Took: took})
+		}
+	}
+	r.Took += now().Sub(start)
+	return r
+}
+
+func gatesOf(wanted resource.Set) map[plan.ID]resource.Gate {
+	gates := map[plan.ID]resource.Gate{}
+	for _, r := range wanted.Resources {
+		if g, ok := r.(resource.Gate); ok {
+			gates[g.Item().ID] = g
+		}
+	}
+	return gates
+}

@@ -1,0 +1,97 @@
+package assess
+
+import (
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
+)
+
+// Result is an observation and what follows from it.
+type Result struct {
+	// Cluster is the inventory, with the cluster's current versions where the inventory sets none.
+	Cluster *inventory.Cluster
+	Scope   observed.Scope
+	State   *observed.State
+	// Unreachable has the error of each host in scope that could not be probed.
+	Unreachable map[string]error
+
+	Kept          desired.Kept      // what the cluster keeps although the inventory does not list it
+	Joining       []identity.Joiner // masters that become etcd members
+	StaleLearners []etcd.Member     // learners to remove before a master joins
+
+	Warnings []string
+	Unseen   []string // the warnings about parts of the cluster that could not be observed
+	Waiting  []string // the warnings about a pending upgrade
+
+	// Refusals and CannotPlan are set only with Request.Inspect.
+	Refusals   []Refusal
+	CannotPlan error // why the cluster cannot be compared with the inventory
+}
+
+// Request is the input of Observation.
+type Request struct {
+	Cluster *inventory.Cluster
+	Scope   observed.Scope
+	State   *observed.State
+	// Inspect collects refusals in the result instead of failing, for read-only commands.
+	Inspect bool
+	// Renderable is called once the versions are known. It returns why the inventory cannot be rendered with them.
+	Renderable func(Result) error
+}
+
+// assessor builds a Result.
+type assessor struct {
+	Result
+	inspect bool
+}
+
+// Observation assesses an observation. It returns an error if the hosts must not be changed.
+func Observation(r Request) (Result, error) {
+	a := assessor{Result{Cluster: r.Cluster, Scope: r.Scope, State: r.State, Unreachable: map[string]error{}}, r.Inspect}
+	for _, h := range r.Scope.Hosts {
+		if why := r.State.Unreachable[h.Name]; why != nil {
+			a.Unreachable[h.Name] = why
+		}
+	}
+	if r.Scope.AnyState {
+		a.warnOfCluster()
+		return a.Result, nil
+	}
+	if err := a.check(r.Renderable); err != nil {
+		return Result{}, err
+	}
+	a.warnOfNotReset()
+	a.warnOfExcluded()
+	a.warnOfPeerings()
+	return a.Result, nil
+}
+
+// check determines the versions and the members, and returns the first reason to refuse.
+func (a *assessor) check(renderable func(Result) error) (err error) {
+	if a.Cluster, err = a.keptVersions(); err != nil {
+		return err
+	}
+	a.CannotPlan = renderable(a.Result)
+	if err := a.refuse(identity.Refused(a.Cluster, a.State.Probes)); err != nil {
+		return fleet.WithUnreachable(a.Unreachable, err)
+	}
+	// Reported only now, so that the operator is not asked to lock the releases of a refused version.
+	if a.CannotPlan != nil && !a.inspect {
+		return a.CannotPlan
+	}
+	if err := a.requireIdentity(); err != nil {
+		return err
+	}
+	if err := a.refuse(a.discoverMembers()); err != nil {
+		return fleet.WithUnreachable(a.Unreachable, err)
+	}
+	return nil
+}
+
+// warnUnobserved warns that a part of the cluster could not be observed.
+func (a *assessor) warnUnobserved(why string) {
+	a.Warnings, a.Unseen = append(a.Warnings, why), append(a.Unseen, why)
+}

@@ -1,0 +1,63 @@
+package assess
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/versions"
+)
+
+// keptVersions is the inventory with the versions that the cluster has where it writes none.
+func (a *assessor) keptVersions() (*inventory.Cluster, error) {
+	kept, disputed := versions.Keep(a.Cluster, a.State.Probes, versions.Command{Upgrades: a.Scope.Upgrades, SomeHosts: a.Scope.Partial(a.Cluster)})
+	if disputed.HasErrors() {
+		a.Cluster.Quote(disputed)
+		return kept, a.refuse(disputed.Err())
+	}
+	for _, waits := range disputed {
+		a.Waiting = append(a.Waiting, waits.Summary)
+	}
+	a.Warnings = append(a.Warnings, a.Waiting...)
+	for _, wrong := range a.Cluster.Assumed() {
+		if kept.Kubernetes == a.Cluster.Kubernetes && kept.Etcd.Version == a.Cluster.Etcd.Version {
+			return kept, a.refuse(a.Cluster.Assumed().Err())
+		}
+		a.Warnings = append(a.Warnings, wrong.Summary+"; the cluster has another release: if that takes it, all is well")
+	}
+	return kept, nil
+}
+
+// requireIdentity refuses hosts of which it is not known which cluster they are, or that do not let
+// drover look at it.
+func (a *assessor) requireIdentity() error {
+	err, unreached := a.State.Err, (*identity.UnreachedMastersError)(nil)
+	if err == nil && a.State.KeysErr == nil {
+		a.warnOfKeys()
+		return nil
+	}
+	a.CannotPlan = ErrNoKeys
+	if errors.As(err, &unreached) && len(identity.Foreign(a.Cluster, a.State.Probes)) > 0 { // it is told of those that were not asked
+		return nil
+	}
+	if err = a.refuse(err); err != nil {
+		return fleet.WithUnreachable(a.Unreachable, err)
+	}
+	return a.refuse(a.State.KeysErr)
+}
+
+// RequireAPI refuses a command on single nodes unless the cluster exists and its API answers.
+func (r Result) RequireAPI() error {
+	switch {
+	case !r.Scope.Partial(r.Cluster) && len(r.Scope.Leaving) == 0, r.Scope.AnyState:
+		return nil
+	case r.State.Phase != identity.Existing:
+		return errors.New("there is no cluster yet: `drover apply` makes it")
+	case r.State.API.Err != nil: // it was warned why
+		return fmt.Errorf("nothing is done to nodes while the cluster's API cannot be asked: %w", cluster.ErrNoCluster)
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/removal"
+)
+
+// mayDiffer reports whether it is no matter that a machine is not the member of its name:
+// it is to take its place, or that member is to go.
+func (a *assessor) mayDiffer(name string) bool { return a.Scope.Replaces(name) || a.Scope.Leaves(name) }
+
+// refuseReplaceWithoutCluster refuses to replace a master where there is no cluster: on empty
+// machines one would begin.
+func (a *assessor) refuseReplaceWithoutCluster() error {
+	replaced := a.replacedMasters()
+	if len(replaced) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s cannot be replaced: no master that was reached is a member of a cluster %q. A cluster's data is on its masters: where none is left, it is restored from a snapshot",
+		replaced[0], a.Cluster.Name)
+}
+
+// requireReplacements refuses to replace hosts by machines that could not be reached.
+func (a *assessor) requireReplacements() error {
+	for _, name := range a.Scope.Replaced {
+		if a.Unreachable[name] != nil {
+			return fmt.Errorf("the machine that is to take %s's place could not be reached", name)
+		}
+	}
+	return nil
+}
+
+// replacedMasters are the masters of which another machine is to take the place.
+func (a *assessor) replacedMasters() []string {
+	return slices.DeleteFunc(slices.Clone(a.Scope.Replaced), func(name string) bool {
+		h, _ := a.Cluster.Host(name)
+		return h.Role != inventory.RoleMaster
+	})
+}
+
+// findJoiningMasters finds the masters that are to become members of the etcd there is. To
+// what takes nodes away, or out of service, it is all the same.
+func (a *assessor) findJoiningMasters() error {
+	replaced := a.replacedMasters()
+	if len(a.Scope.Targets) == 0 || len(a.Scope.Replaced) > len(replaced) {
+		return nil
+	}
+	if len(replaced) == 0 && identity.Members(a.Scope.Remaining(a.Cluster), a.State.Probes, a.State.Masters) {
+		return nil
+	}
+	members, err := a.State.Etcd.Members, a.State.Etcd.Disputed
+	if err != nil {
+		err = fmt.Errorf("etcd's members are not agreed on, so none can be added or taken away: %w", err)
+		if len(replaced) > 0 {
+			return err
+		}
+		if unproven := a.emptyMasters(); len(unproven) > 0 {
+			return fmt.Errorf("nothing is begun on %s, as only etcd knows whether a member of that name lost its disk: %w\n  fix: bring etcd's members back; until then, leave %[1]s out of the inventory", strings.Join(unproven, ", "), err)
+		}
+		a.warnUnobserved(err.Error())
+		return nil
+	}
+	joiners, err := identity.Joining(a.Scope.Remaining(a.Cluster), a.State.Probes, members, a.Scope.Replaces)
+	if err != nil {
+		return err
+	}
+	for _, name := range replaced {
+		if !slices.ContainsFunc(joiners, func(j identity.Joiner) bool { return j.Name == name }) {
+			a.Warnings = append(a.Warnings, removal.NotReplaced(name, fmt.Sprintf("run `drover node remove %s` before, and `drover apply` then", name)))
+		}
+	}
+	for _, j := range joiners {
+		one, err := a.joiner(j)
+		if err != nil {
+			return err
+		}
+		a.Joining = append(a.Joining, one)
+	}
+	a.StaleLearners = identity.StaleLearners(a.Cluster, members)
+	return nil
+}
+
+// emptyMasters are the empty masters on which this run would begin something.
+func (a *assessor) emptyMasters() []string {
+	return slices.DeleteFunc(identity.EmptyMasters(a.Scope.Remaining(a.Cluster), a.State.Probes), func(name string) bool {
+		return !a.Scope.Targets[name] || IsRefused(a.Refusals, name)
+	})
+}
+
+// joiner is how a master joins, unless the machine before is needed, or runs.
+func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
+	one, status := j, a.State.Etcd.Status
+	if j.Former != nil {
+		if err := status.Removing(j.Former.ID); err != nil {
+			return one, quorumRefusal("replaced", j.Name, status, err)
+		}
+	}
+	if !a.Scope.Replaces(j.Name) {
+		return one, nil
+	}
+	h, _ := a.Cluster.Host(j.Name)
+	at := h.Address
+	node := a.formerNode(j.Name)
+	unknown := a.State.API.Err != nil // it was warned that it does not answer
+	one.FormerNode, one.Elsewhere = node.UID, one.IsElsewhere(at, node)
+	switch {
+	case unknown && one.Elsewhere:
+		return one, fmt.Errorf("%s cannot be replaced: whether the machine before still runs is not known while the cluster's API cannot be asked\n  fix: mend the API, for instance by `drover apply` with its former address in the inventory", j.Name)
+	case a.State.API.NodesErr != nil && !unknown:
+		return one, a.State.API.NodesErr
+	}
+	if err := one.Runs(at, status, node); err != nil {
+		return one, fmt.Errorf("%s cannot be replaced: %w\n  fix: power that machine off for good and wait until nothing is heard of it; or, with its former address in the inventory, run `drover node remove %[1]s`, which resets it, and let the other one join by `drover apply`", j.Name, err)
+	}
+	if one.Elsewhere {
+		a.Warnings = append(a.Warnings, fmt.Sprintf("the machine that was %s is not reset: see that it does not come back with its disk, as its kubelet would speak for the new one, and it holds the cluster's keys", j.Name))
+	}
+	return one, nil
+}
+
+// quorumRefusal says why a member is not taken away, and what would change that.
+func quorumRefusal(done, name string, s etcd.Status, err error) error {
+	fix := fmt.Sprintf("bring back who does not answer; then it can be %s", done)
+	if s.Quorum().Voters == 1 {
+		fix = "its data is nowhere else: bring its machine back; a cluster of three masters can do without one of them"
+	}
+	if trouble := s.Err(); trouble != nil {
+		err = fmt.Errorf("%w (now %v)", err, trouble)
+	}
+	return fmt.Errorf("%s cannot be %s: %w\n  fix: %s", name, done, err, fix)
+}
+
+// formerNode is the Node that a machine was before which another has taken the place of:
+// its kubelet has spoken, and the machine there has none that could have.
+func (a *assessor) formerNode(name string) kube.NodeState {
+	_, joined := a.State.Probes[name].Files[identity.KubeletCert]
+	if n := a.State.Node(name); !joined && n.Address.IsValid() {
+		return n
+	}
+	return kube.NodeState{}
+}

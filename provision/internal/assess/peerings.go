@@ -1,0 +1,40 @@
+package assess
+
+import (
+	"fmt"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/bgp"
+	"github.com/droverctl/drover/provision/internal/facts"
+)
+
+// warnOfPeerings tells of BIG-IPs that accept more from the hosts than the cluster's own
+// prefixes, and of hosts that announce more than is expected. What cannot be read of either
+// is the plan's to tell.
+func (a *assessor) warnOfPeerings() {
+	if a.Scope.Partial(a.Cluster) || len(a.Cluster.BigIPs) == 0 {
+		return
+	}
+	hosts := map[string][]bgp.Session{}
+	for _, h := range a.Cluster.Hosts() {
+		hosts[h.Name], _ = bgp.ParseBIRD(a.State.Probes[h.Name].BIRD)
+	}
+	for _, f5 := range a.Cluster.BigIPs {
+		want := a.Kept.Peering(a.Cluster, f5)
+		want.UID = a.State.UID
+		found := bgp.CrowdedByHand(want, hosts)
+		if f5.Manage == inventory.ManageSSH {
+			texts := a.State.Probes[f5.Name].Texts
+			sessions, _ := bgp.ParseNeighbors(texts[facts.Neighbors])
+			found = bgp.Crowded(want, sessions)
+			if heeding, err := want.Heeding(texts[facts.Routes], texts[facts.Neighbors]); err == nil {
+				if why := bgp.Unfiltered(texts[facts.RunningConfig], heeding); why != "" {
+					a.Warnings = append(a.Warnings, why)
+				}
+			}
+		}
+		for _, f := range found {
+			a.Warnings = append(a.Warnings, fmt.Sprintf("%s: BIG-IP %s: %s", f.Host, f5.Name, f.Text))
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/history"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/membership"
+)
+
+// warnOfCluster tells what is not known of the cluster, where that keeps nothing from being done.
+func (a *assessor) warnOfCluster() {
+	if err := cmp.Or(a.State.Err, a.State.KeysErr); err != nil {
+		a.Warnings = append(a.Warnings, err.Error())
+	}
+	a.warnOfKeys()
+	a.warnOfAPI()
+}
+
+// warnOfKeys tells that the cluster's keys were read where a signature should have been enough.
+func (a *assessor) warnOfKeys() {
+	if why := a.State.KeysRead; why != nil {
+		a.Warnings = append(a.Warnings, fmt.Sprintf("the cluster's keys were read to look at it, as %v", why))
+	}
+}
+
+// warnOfAPI tells that the cluster's API could not be asked.
+func (a *assessor) warnOfAPI() {
+	if why := a.State.API.Err; why != nil {
+		a.warnUnobserved(fmt.Sprintf("the cluster's API could not be asked, so what it holds is not known: %v", why))
+	}
+}
+
+// warnOfExcluded tells of nodes that a removal has left out of service, as long as nobody
+// has said what is to become of them. Those that the run removes need no word.
+func (a *assessor) warnOfExcluded() {
+	if a.State.Phase != identity.Existing {
+		return
+	}
+	partial := a.Scope.Partial(a.Cluster)
+	for _, m := range a.State.Members {
+		if m.Excluded == "" || partial && !a.Scope.Targets[m.Name] || a.Scope.Leaves(m.Name) || a.Scope.Replaces(m.Name) {
+			continue
+		}
+		a.Warnings = append(a.Warnings, fmt.Sprintf("%s is a node that a removal has begun with and not ended: it is %s. `drover node uncordon %[1]s` has it serve again, `drover node remove %[1]s` goes on",
+			m.Name, m.Excluded))
+	}
+}
+
+// warnOfNotReset tells of machines that had the name of one that joins, and have their
+// disks still. Where nobody joins, nobody is asked.
+func (a *assessor) warnOfNotReset() {
+	if a.State.Phase != identity.Existing {
+		return
+	}
+	joins := slices.DeleteFunc(a.Cluster.Hosts(), func(h inventory.Host) bool {
+		snap, reached := a.State.Probes[h.Name]
+		_, noted := snap.Texts[membership.Path]
+		return !reached || noted || !a.Scope.Targets[h.Name]
+	})
+	if len(joins) == 0 {
+		return
+	}
+	if err := a.State.Runs.Err; err != nil {
+		a.Warnings = append(a.Warnings, fmt.Sprintf("whether a machine was removed without being reset whose name another is to have could not be asked: %v", err))
+	}
+	removed := history.Unreset(a.State.Runs.All)
+	for _, h := range joins {
+		for _, r := range removed {
+			if r.Name == h.Name && (r.ID == "" || r.ID != a.State.Probes[h.Name].MachineID) {
+				a.Warnings = append(a.Warnings, fmt.Sprintf("another machine that was %s was removed on %s and not reset since: when it comes back with its disk, its kubelet speaks for the new one as well, and runs its pods a second time. Reset it where it is, or see that it stays off",
+					h.Name, r.When.UTC().Format("2006-01-02")))
+			}
+		}
+	}
+}

@@ -1,0 +1,31 @@
+package fleet
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// WithUnreachable adds to err why hosts are unreachable, which may be its cause.
+func WithUnreachable(unreachable map[string]error, err error) error {
+	var causes manyUnreachable
+	for _, name := range slices.Sorted(maps.Keys(unreachable)) {
+		causes = append(causes, unreachable[name])
+	}
+	if len(causes) > maxUnreachable {
+		return errors.Join(err, causes)
+	}
+	return errors.Join(append([]error{err}, causes...)...)
+}
+
+// manyUnreachable wraps the errors of all hosts, and prints the first maxUnreachable.
+type manyUnreachable []error
+
+const maxUnreachable = 10
+
+func (m manyUnreachable) Unwrap() []error { return m }
+
+func (m manyUnreachable) Error() string {
+	return fmt.Sprintf("%v\nand %d more hosts are away", errors.Join(m[:maxUnreachable]...), len(m)-maxUnreachable)
+}

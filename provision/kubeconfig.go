@@ -1,0 +1,144 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os/user"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/trust"
+)
+
+// Kubeconfig makes a kubeconfig for the cluster's operator: a secret, with a new
+// certificate that is good for a year. Only masters are connected to, and one that holds
+// the cluster's keys is enough. The server is the inventory's endpoint, or without one the
+// first master whose API server is ready. If no master answers, the error says which were
+// tried and why each failed.
+func Kubeconfig(ctx context.Context, c *inventory.Cluster, o Options) ([]byte, error) {
+	s := observed.ReadOnly(c, o.Options)
+	defer s.Fleet.Close()
+	probes, unreachable := probeMasters(ctx, s)
+	holder, err := findCAHolder(ctx, c, probes, unreachable)
+	if err != nil {
+		return nil, err
+	}
+	master, err := s.Fleet.SecretsReader(ctx, holder)
+	if err != nil {
+		return nil, err
+	}
+	bundle, err := trust.Read(ctx, master)
+	if err != nil {
+		return nil, err
+	}
+	server := c.API.Endpoint
+	if server == "" {
+		api := s.Access(bundle, c.KubeMasters)
+		api.Open()
+		defer api.Close()
+		ready := readyMaster(ctx, api, c.KubeMasters, unreachable, o.Warn)
+		server = netip.AddrPortFrom(ready.Address, uint16(c.API.Port)).String() //nolint:gosec // a validated port
+	}
+	name := "operator"
+	if u, err := user.Current(); err == nil {
+		name = u.Username // so that the audit log tells operators apart
+	}
+	ca := bundle.Authority(pki.ClusterCA)
+	cert, key, err := ca.Issue(pki.OperatorLeaf(name), s.Now())
+	if err != nil {
+		return nil, err
+	}
+	return pki.Kubeconfig{
+		Cluster: c.Name, Server: "https://" + server, User: name,
+		CA: ca.CertPEM(), Cert: cert, Key: key,
+	}.File()
+}
+
+// othersLimit is how long the other masters have to answer after one that holds the
+// cluster's keys did. A healthy master answers within it, so that each run names the same
+// server.
+const othersLimit = 2 * time.Second
+
+// probeMasters connects to the masters and finds one that holds the cluster's keys.
+func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snapshot, map[string]error) {
+	known := make(chan struct{}) // what to look at is known from the start
+	close(known)
+	probing, enough := context.WithCancel(ctx)
+	defer enough()
+	var mu sync.Mutex
+	seen := map[string]facts.Snapshot{}
+	unreachable := s.Fleet.ConnectAll(probing, s.Cluster.KubeMasters, func(string) <-chan struct{} { return known }, func(ctx context.Context, h fleet.Reader) error {
+		snap, err := facts.Probe(ctx, h, identity.Scope())
+		if err != nil {
+			return err
+		}
+		if v, err := identity.Of(s.Cluster, map[string]facts.Snapshot{h.Name(): snap}); err == nil && v.Phase == identity.Existing {
+			time.AfterFunc(othersLimit, enough)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		seen[h.Name()] = snap
+		return nil
+	})
+	return seen, unreachable
+}
+
+// findCAHolder finds, by what was seen of the masters, one that holds the keys.
+func findCAHolder(ctx context.Context, c *inventory.Cluster, seen map[string]facts.Snapshot, unreachable map[string]error) (holder string, err error) {
+	var tried, silent []string
+	for _, m := range c.KubeMasters {
+		tried = append(tried, fmt.Sprintf("%s (%s)", m.Name, m.Address))
+		if _, answered := seen[m.Name]; !answered {
+			silent = append(silent, m.Name)
+		}
+	}
+	if ctx.Err() != nil {
+		return "", &ProbeInterruptedError{Cause: context.Cause(ctx), Hosts: silent}
+	}
+	if len(seen) == 0 {
+		return "", fleet.WithUnreachable(unreachable, fmt.Errorf("a master has to sign the certificate, and none could be reached; tried: %s", strings.Join(tried, ", ")))
+	}
+	found, err := identity.Of(c, seen)
+	var unasked *UnreachedMastersError
+	switch {
+	case errors.As(err, &unasked):
+		return "", fleet.WithUnreachable(unreachable, fmt.Errorf("the masters that answered are in no cluster yet, and %s could not be reached",
+			strings.Join(unasked.Masters, ", ")))
+	case err != nil:
+		return "", fleet.WithUnreachable(unreachable, err)
+	case found.Phase != identity.Existing:
+		return "", fmt.Errorf("there is no cluster %q yet: `drover apply` makes it", c.Name)
+	}
+	return found.CAHolder, nil
+}
+
+// readyMaster is the first master whose API server is ready, or else, with a warning, the first
+// that was reached.
+func readyMaster(ctx context.Context, api *cluster.Client, masters []inventory.Host, unreachable map[string]error, warn func(string)) inventory.Host {
+	var reached []inventory.Host
+	var why []error
+	for _, m := range masters {
+		if unreachable[m.Name] != nil {
+			continue
+		}
+		err := api.Ready(ctx, m.Name)
+		if err == nil {
+			return m
+		}
+		reached, why = append(reached, m), append(why, err)
+	}
+	if warn != nil {
+		warn(fmt.Sprintf("no API server is ready; the kubeconfig names %s all the same: %v", reached[0].Name, errors.Join(why...)))
+	}
+	return reached[0]
+}

@@ -1,0 +1,103 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+
+	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/lock"
+)
+
+// LockState is the fleet lock as the masters store it.
+type LockState struct {
+	Cluster string
+	lock.State
+	// Away has the error of each master whose claim could not be read.
+	Away map[string]error
+
+	unconnected map[string]error
+}
+
+// ReadLock connects to the masters and reads the lock. It changes nothing and needs no cluster.
+func (c *Client) ReadLock(ctx context.Context) LockState {
+	s := LockState{Cluster: c.cluster.Name, unconnected: c.fleet.ConnectAll(ctx, c.cluster.KubeMasters, nil, nil)}
+	s.State, s.Away = s.lockMasters(c).Show(ctx), maps.Clone(s.unconnected)
+	maps.Copy(s.Away, s.Failed)
+	return s
+}
+
+// ConnectAll connects to all hosts, so that Lock.Fence reaches them. It returns s with the failures noted.
+func (c *Client) ConnectAll(ctx context.Context, s LockState) LockState {
+	s.unconnected = c.fleet.ConnectAll(ctx, c.cluster.Hosts(), nil, nil)
+	return s
+}
+
+// RequireMaster returns an error unless ReadLock has connected to a master.
+func (c *Client) RequireMaster(s LockState) error {
+	if len(c.fleet.Names()) == 0 {
+		return fleet.WithUnreachable(s.unconnected, errors.New("no master could be reached"))
+	}
+	return nil
+}
+
+// Claimed reports whether any claim is valid, even one on too few masters.
+func (s LockState) Claimed() bool { return len(s.Runs) > 0 }
+
+func (s LockState) lockMasters(c *Client) lock.Fleet { return c.lockMasters(s.unconnected, nil) }
+
+func (s LockState) lastHolder(*Client) lock.Observation { return s.Observation() }
+
+// lockMasters returns the inventory's masters that are connected and not left out. causes explains missing masters
+// that leftOut does not.
+func (c *Client) lockMasters(leftOut, causes map[string]error) (f lock.Fleet) {
+	for _, m := range c.cluster.KubeMasters {
+		f.Declared = append(f.Declared, m.Name)
+		if c.fleet.Connected(m.Name) && leftOut[m.Name] == nil {
+			f.Masters = append(f.Masters, c.fleet.Claims(m.Name))
+		} else if why := cmp.Or(leftOut[m.Name], causes[m.Name]); why != nil {
+			f.Unreachable = append(f.Unreachable, why)
+		}
+	}
+	return f
+}
+
+// Contended reports whether another run holds the lock, or has held it since a plan was made. The plan may then
+// show half of that run's changes.
+func (c *Client) Contended(ctx context.Context, p *Plan) bool {
+	then, now := p.lastHolder(c), p.lockMasters(c).Show(ctx)
+	return now.Held || now.Entry.Epoch > then.Epoch || then.Held && now.Entry.Released
+}
+
+// lockMasters also counts the cluster's actual masters, whatever the inventory lists.
+func (p *Plan) lockMasters(c *Client) lock.Fleet {
+	f := c.lockMasters(p.Unreachable, p.found.State.Unreachable)
+	f.Actual = p.found.State.Masters
+	for _, n := range p.proposal.Leaving { // a master votes until it is removed
+		if n.Master && !n.Named && n.Reached {
+			f.Masters = append(f.Masters, c.fleet.Claims(n.Name))
+		}
+	}
+	return f
+}
+
+func (p *Plan) lastHolder(c *Client) lock.Observation {
+	seen := p.claims()
+	seen.Held = seen.Held && (c.lock == nil || c.lock.lease.Epoch != seen.Epoch) // not the client's own claim
+	return seen
+}
+
+// claims returns the state of the lock in the masters' probes.
+func (p *Plan) claims() lock.Observation {
+	var texts []map[string]string
+	for _, m := range p.found.Cluster.KubeMasters {
+		texts = append(texts, p.found.State.Probes[m.Name].Texts)
+	}
+	for _, n := range p.proposal.Leaving {
+		if n.Master && !n.Named {
+			texts = append(texts, p.found.State.Probes[n.Name].Texts)
+		}
+	}
+	return lock.Observe(texts...)
+}

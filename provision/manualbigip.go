@@ -1,0 +1,56 @@
+package provision
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/bgp"
+	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/report"
+)
+
+// manualBigIPs tells of the BIG-IPs that somebody else configures. A run about some nodes
+// asks no other: they are taken to be there, which is the side on which nothing is
+// entered that would end a session.
+func manualBigIPs(found assess.Result, p plan.Plan, run []report.Outcome) []plan.ByHand {
+	if len(found.Scope.Targets) == 0 {
+		return nil
+	}
+	all := desired.ByHand(found.Cluster, p, run)
+	if !found.Scope.Partial(found.Cluster) {
+		return all
+	}
+	var others []string
+	for _, h := range found.Cluster.Hosts() {
+		if !found.Scope.Targets[h.Name] {
+			others = append(others, h.Name)
+		}
+	}
+	for i, one := range all {
+		if f5, known := found.Cluster.BigIP(one.BigIP); known && len(one.Up) == 0 {
+			all[i].Enter = append([]string{}, bgp.ByHand(bgp.New(found.Cluster, f5), others, one.Missing)...)
+		}
+	}
+	return all
+}
+
+// RenderBGP is a BIG-IP's side of the peering as ZebOS configuration.
+func RenderBGP(c *inventory.Cluster, bigip string, reveal bool) ([]string, error) {
+	var names []string
+	for _, b := range c.BigIPs {
+		if b.Name == bigip {
+			p := bgp.New(c, b)
+			p.Reveal = reveal
+			return bgp.Render(p), nil
+		}
+		names = append(names, b.Name)
+	}
+	if len(names) == 0 {
+		return nil, errors.New("the inventory has no bigip")
+	}
+	return nil, fmt.Errorf("the inventory has no bigip %q: it has %s", bigip, strings.Join(names, ", "))
+}

@@ -1,0 +1,176 @@
+package provision
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/removal"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/operation"
+	"github.com/droverctl/drover/provision/operation/apply"
+	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/readiness"
+	"github.com/droverctl/drover/provision/status"
+)
+
+// Plan is what an operation would change, with the observation that it is based on. It does not change after
+// Client.Plan has returned it.
+type Plan struct {
+	plan.Plan
+	// Unreachable has the error of each host that the plan leaves out.
+	Unreachable map[string]error
+	Warnings    []string
+	Unseen      []string // the warnings about parts of the cluster that could not be observed
+	Waiting     []string // the warnings about a pending upgrade
+
+	found     assess.Result
+	proposal  *operation.Proposal
+	madeUnder *Lock // the client's lock at the time of the observation, if any
+}
+
+// UnreachedMastersError says that a cluster cannot be begun while masters cannot
+// be asked whether they already are one.
+type UnreachedMastersError = identity.UnreachedMastersError
+
+// ProbeInterruptedError says that a look was ended before all hosts had answered.
+type ProbeInterruptedError = observed.InterruptedError
+
+// Plan observes the cluster, asks the operation for a proposal, and compares the two. It changes nothing. It fails
+// if the hosts must not be changed. If only the comparison fails, it returns a plan with the warnings and the error.
+func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error) {
+	found, render, err := c.observe(ctx, o, false)
+	if err != nil {
+		return nil, err
+	}
+	proposal, err := c.propose(ctx, o, found, render)
+	if err != nil {
+		return nil, err
+	}
+	found.Unreachable = leftOut(found, proposal)
+	changes, unseen, err := compare(ctx, found, proposal.Wanted)
+	return &Plan{
+		Plan: changes, Unreachable: found.Unreachable, Waiting: found.Waiting,
+		Warnings: slices.Concat(found.Warnings, proposal.Warnings, unseen), Unseen: slices.Concat(found.Unseen, unseen),
+		found: found, proposal: proposal, madeUnder: c.lock,
+	}, err
+}
+
+// Inspect observes the cluster for a read-only command. What Plan would refuse is part of the result, not an error.
+func (c *Client) Inspect(ctx context.Context) (*status.Observation, error) {
+	found, render, err := c.observe(ctx, apply.Operation{}, true)
+	if err != nil {
+		return nil, err
+	}
+	proposal, err := c.propose(ctx, apply.Operation{}, found, render)
+	if err != nil {
+		return nil, err
+	}
+	return &status.Observation{
+		Result: found, Source: c.source(found.Cluster), Wanted: proposal.Wanted,
+		Compare: func(ctx context.Context) (plan.Plan, error) {
+			changes, _, err := compare(ctx, found, proposal.Wanted)
+			return changes, err
+		},
+	}, nil
+}
+
+// observe observes the scope of an operation, and repeats that until the operation adds no host to it.
+func (c *Client) observe(ctx context.Context, o operation.Operation, inspect bool) (assess.Result, *rendering, error) {
+	c.closeAPI()
+	scope := o.Scope(c.cluster, c.last)
+	render, err := newRendering(c, scope)
+	if err != nil {
+		return assess.Result{}, nil, err
+	}
+	resets, err := render.resets()
+	if err != nil {
+		return assess.Result{}, nil, err
+	}
+	state, err := c.source(c.cluster).Collect(ctx, observed.Request{
+		Scope: scope, Resets: resets, Keys: render.bundle, Inspect: inspect,
+		Wanted: func() resource.Set { return render.beforeProbes(ctx) },
+	})
+	if err != nil {
+		return assess.Result{}, nil, err
+	}
+	c.last = state
+	found, err := assess.Observation(assess.Request{
+		Cluster: c.cluster, Scope: scope, State: state, Inspect: inspect,
+		Renderable: func(found assess.Result) error { return render.afterProbes(ctx, found) },
+	})
+	if err == nil && !scope.Covers(o.Scope(c.cluster, state)) {
+		return c.observe(ctx, o, inspect)
+	}
+	return found, render, err
+}
+
+// propose asks the operation for the wanted state.
+func (c *Client) propose(ctx context.Context, o operation.Operation, found assess.Result, render *rendering) (_ *operation.Proposal, err error) {
+	if err := found.RequireAPI(); err != nil {
+		return nil, fleet.WithUnreachable(found.Unreachable, err)
+	}
+	if found.CannotPlan != nil { // status still lists what hosts should run
+		return &operation.Proposal{Wanted: render.wanted}, nil
+	}
+	in := operation.Input{
+		Cluster: found.Cluster, Observed: found.State, Away: found.Unreachable,
+		Removal: removal.Inputs{Now: c.options.Now, Host: c.reader, Wiped: c.hostWasReset},
+	}
+	if in.Desired, err = render.final(ctx, found); err != nil {
+		return nil, err
+	}
+	proposal, err := o.Plan(in)
+	if err == nil {
+		return proposal, nil
+	}
+	full := fleet.WithUnreachable(leftOut(found, proposal), err)
+	if found.Scope.SkipUnreachable { // show their errors, but do not let them decide the exit code
+		return nil, fmt.Errorf("%w%s", err, strings.TrimPrefix(full.Error(), err.Error()))
+	}
+	return nil, full
+}
+
+// leftOut returns the unreachable hosts that matter to a proposal, which may be nil.
+func leftOut(found assess.Result, p *operation.Proposal) map[string]error {
+	if p != nil && p.Away != nil {
+		return p.Away
+	}
+	return found.Unreachable
+}
+
+// Checks returns the checks to run before a plan is applied, in order. The first that finds an error stops the run.
+func (c *Client) Checks(p *Plan) []readiness.PlanCheck {
+	own := func(context.Context, plan.Plan) (diag.Problems, error) { return p.proposal.Problems, nil }
+	checks := []readiness.PlanCheck{{Run: own, Preview: own}}
+	if p.found.Scope.AnyState {
+		return checks
+	}
+	return append(checks, readiness.PlanChecks(c.source(p.found.Cluster), p.found, p.proposal.Wanted)...)
+}
+
+// Bootstraps reports whether the plan creates a cluster on empty hosts.
+func (p *Plan) Bootstraps() bool {
+	return p.found.State.Phase == identity.New && p.found.Scope.Changes()
+}
+
+// Waves are the nodes to be replaced in the parts in which they can be out of service at once; nil is all of them.
+func (p *Plan) Waves() [][]string { return p.proposal.Waves }
+
+// StillListed are the nodes that are removed although the inventory names them: the
+// next apply would add them again.
+func (p *Plan) StillListed() []string {
+	var names []string
+	for _, n := range p.proposal.Leaving {
+		if n.Named {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}

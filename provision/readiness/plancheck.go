@@ -1,0 +1,129 @@
+package readiness
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/preflight"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/plan"
+)
+
+// PlanCheck checks a plan before anything is changed.
+type PlanCheck struct {
+	// Name is the command that runs the check on the whole cluster, and the inventory block with its waivers. It is
+	// empty if there is neither.
+	Name string
+	// Run finds all problems. Preview finds those that need no further survey of the hosts.
+	Run, Preview func(context.Context, plan.Plan) (diag.Problems, error)
+}
+
+// PlanChecks returns the capacity check and the preflight for a plan that was made from found and wanted.
+func PlanChecks(source observed.Source, found assess.Result, wanted resource.Set) []PlanCheck {
+	k := &planChecker{Result: found, hosts: surveyor{source}, wanted: wanted}
+	return []PlanCheck{{"capacity", k.capacity, k.previewCapacity}, {"preflight", k.preflight, k.puppetManaged}}
+}
+
+// planChecker checks one plan.
+type planChecker struct {
+	assess.Result
+	hosts    surveyor
+	wanted   resource.Set
+	surveyed map[string]Facts // the hosts that the plan changes; nil until a check needs them
+}
+
+// preflight is what stands in the way on the hosts that a plan would touch, and of
+// the cluster as a whole. A plan that touches no host asks none.
+func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems, error) {
+	seen, err := k.surveyTouched(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	if len(seen) > 0 && k.State.CAHolder != "" { // it will have to tell the keys
+		if _, err := k.hosts.Fleet.SecretsReader(ctx, k.State.CAHolder); err != nil {
+			return nil, err
+		}
+	}
+	in := preflight.Inputs{
+		Cluster: k.Cluster, Facts: seen, Others: k.others(seen), Authorities: k.authorities(), Now: k.hosts.Now(),
+	}
+	if in.Reach, err = k.hosts.reachable(ctx, seen, k.Unreachable, k.Kept.Passwords); err != nil {
+		return nil, err
+	}
+	programs := map[string]string{}
+	for name, f := range seen {
+		programs[name] = f.Puppet
+	}
+	in.Puppet = k.hosts.managed(ctx, programs, k.writes(p))
+	return unwaived(preflight.Check(in)), nil
+}
+
+// unwaived are the problems of hosts that are told beside a plan: `drover preflight` tells
+// the others as well.
+func unwaived(ps diag.Problems) diag.Problems {
+	return slices.DeleteFunc(ps, func(p diag.Problem) bool { return p.Waived != "" })
+}
+
+// surveyTouched asks the hosts that a plan would touch what they are, once for all who
+// judge them.
+func (k *planChecker) surveyTouched(ctx context.Context, p plan.Plan) (map[string]Facts, error) {
+	if k.surveyed != nil {
+		return k.surveyed, nil
+	}
+	seen, away := SurveyHosts(ctx, k.hosts.Source, slices.Sorted(maps.Keys(k.touched(p))))
+	if len(away) > 0 { // they were there a moment ago
+		return nil, errors.Join(slices.Collect(maps.Values(away))...)
+	}
+	k.surveyed = seen
+	return seen, nil
+}
+
+// others are the hosts that are not judged: as they were seen, and who was not looked at
+// as the cluster knows it.
+func (k *planChecker) others(judged map[string]Facts) map[string]preflight.Identity {
+	all := map[string]preflight.Identity{}
+	for _, h := range k.Cluster.Hosts() {
+		if _, asked := judged[h.Name]; asked {
+			continue
+		}
+		all[h.Name] = preflight.Identity{MachineID: k.State.MachineID(h.Name)}
+		if snap, seen := k.State.Probes[h.Name]; seen {
+			all[h.Name] = preflight.Identity{Hostname: snap.Hostname, MachineID: snap.MachineID}
+		}
+	}
+	return all
+}
+
+// authorities are the authorities that the run signs with, once there are any.
+func (k *planChecker) authorities() map[string][]pki.Description {
+	held := map[string][]pki.Description{}
+	if k.State.CAHolder == "" {
+		return held
+	}
+	for _, ca := range pki.CAs() {
+		held[k.State.CAHolder] = append(held[k.State.CAHolder], k.State.Access.Bundle.Authority(ca.Name).Describe())
+	}
+	return held
+}
+
+// touched are the hosts that a plan does something on: waiting is nothing, and
+// nothing needs to be well on a host that is to go.
+func (k *planChecker) touched(p plan.Plan) map[string]bool {
+	touched := map[string]bool{}
+	for _, c := range p.Pending() {
+		if !c.Condition {
+			touched[c.ID.Host()] = true
+		}
+	}
+	maps.DeleteFunc(touched, func(name string, _ bool) bool {
+		_, known := k.Cluster.Host(name) // else it is a BIG-IP, or the cluster
+		return !known || k.Scope.Leaves(name)
+	})
+	return touched
+}

@@ -1,0 +1,279 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/evidence"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/plan"
+)
+
+// Observation is what a status is computed from. provision.Client.Inspect returns one.
+type Observation struct {
+	assess.Result
+	// Source reads details that the probes do not include.
+	Source observed.Source
+	// Wanted is what the inventory asks for, and Compare returns the differences from it.
+	Wanted  resource.Set
+	Compare func(context.Context) (plan.Plan, error)
+}
+
+// Status looks at everything that has a state. It changes nothing, and what it
+// cannot look at it tells as not known.
+func (o *Observation) Status(ctx context.Context) Status {
+	out := Status{
+		SchemaVersion: 1, Cluster: o.Cluster.Name, Standing: cmp.Or(string(o.State.Phase), "unknown"),
+		Refusals: append([]Refusal{}, o.Refusals...), Strangers: []string{}, Problems: []string{},
+	}
+	nodes, err := o.nodeStates()
+	out.API = Health{OK: err == nil, Text: "ready"}
+	if err != nil {
+		out.API.Text = err.Error()
+	}
+	var network map[string]string
+	var unreached map[string][]string
+	var asked sync.WaitGroup // meanwhile the hosts are asked
+	if err == nil {
+		asked.Go(func() { network = o.networkTrouble(ctx) })
+	}
+	asked.Go(func() {
+		unreached = o.unreachedAPIs(ctx)
+		out.rules = o.blockingRules(ctx, unreached)
+	})
+	for _, h := range o.Cluster.Hosts() {
+		out.Hosts = append(out.Hosts, o.hostStatus(h, nodes, err))
+		delete(nodes, h.Name)
+	}
+	o.diagnoseUnits(ctx, out.Hosts)
+	out.Strangers = append(out.Strangers, slices.Sorted(maps.Keys(nodes))...)
+	out.Authorities = o.authorities()
+	out.Etcd = o.etcdStatus(ctx)
+	out.BGP = o.BGP(ctx)
+	asked.Wait()
+	for i, h := range out.Hosts {
+		out.Hosts[i].Network, out.Hosts[i].UnreachedAPIs = network[h.Name], unreached[h.Name]
+	}
+	out.Inventory = o.differences(ctx)
+	out.Problems = append(out.Problems, out.findProblems()...)
+	return out
+}
+
+// diagnoseUnits asks hosts why units are not active: of the first few, as one cause may stop many.
+func (o *Observation) diagnoseUnits(ctx context.Context, hosts []HostStatus) {
+	const most = 3
+	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
+	defer cancel()
+	asked := 0
+	for _, h := range hosts {
+		for i, c := range h.Components {
+			if o.Source.Fleet.Connected(h.Name) && !c.Up() && !c.Unstarted && c.State != "absent" && asked < most {
+				asked++
+				h.Components[i].Why = evidence.Unit(ctx, o.Source.Fleet.Reader(h.Name), c.Unit)
+			}
+		}
+	}
+}
+
+func (o *Observation) nodeStates() (map[string]kube.NodeState, error) {
+	switch api := o.State.API; {
+	case o.State.Phase == "":
+		return nil, assess.ErrNoKeys
+	case o.State.Phase != identity.Existing:
+		return nil, cluster.ErrNoCluster
+	case api.Err != nil || api.NodesErr != nil:
+		return nil, cmp.Or(api.Err, api.NodesErr)
+	}
+	out := map[string]kube.NodeState{}
+	for _, n := range o.State.API.Nodes {
+		out[n.Name] = n
+	}
+	return out, nil
+}
+
+func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeState, err error) HostStatus {
+	out := HostStatus{Name: h.Name, Role: h.Role, Components: []Component{}, Certificates: []Expiry{}}
+	node, there := nodes[h.Name]
+	switch {
+	case err != nil:
+		out.Node.Why = "not known"
+	case !there:
+		out.Node.Why = NoNode
+	default:
+		out.Node = NodeStatus{Ready: node.Trouble == "", Cordoned: node.Cordoned, Why: node.Trouble}
+	}
+	if why := o.Unreachable[h.Name]; why != nil {
+		out.Away = strings.TrimPrefix(why.Error(), h.Name+": ")
+		return out
+	}
+	out.Components = o.components(h.Name)
+	if mayHaveRun := node.Kubelet != "" || err != nil && !errors.Is(err, cluster.ErrNoCluster); mayHaveRun && out.isNew() {
+		for i := range out.Components { // the machine has lost what it had
+			out.Components[i].Unstarted = false
+		}
+	}
+	out.Certificates = o.certificates(h.Name)
+	return out
+}
+
+// components are what a host should run, as it runs it.
+func (o *Observation) components(hostname string) []Component {
+	snap := o.State.Probes[hostname]
+	byName := map[string]Component{}
+	for _, r := range o.Wanted.Resources {
+		switch r := r.(type) {
+		case resource.Unit:
+			if r.Host != hostname {
+				continue
+			}
+			name := strings.TrimSuffix(r.Name, ".service")
+			c := byName[name]
+			unit, told := snap.Units[r.Name]
+			c.Name, c.Unit, c.State, c.Unstarted = name, r.Name, unit.Active, r.NeverStarted(snap)
+			switch {
+			case !told:
+				c.State = "unknown"
+			case unit.Load == "not-found":
+				c.State = "absent"
+			}
+			byName[name] = c
+		case resource.Artifact:
+			if r.Host != hostname {
+				continue
+			}
+			c := byName[r.Component]
+			c.Name, c.Version = r.Component, snap.Files[path.Join(resource.OptDir, r.Component, "current")].Link
+			byName[r.Component] = c
+		}
+	}
+	out := make([]Component, 0, len(byName))
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		out = append(out, byName[name])
+	}
+	return out
+}
+
+// certificates are a host's leaves, soonest first. Those the kubelet makes for
+// itself are not among them: it renews them, and they are in one file with their
+// keys, which nobody reads.
+func (o *Observation) certificates(hostname string) []Expiry {
+	out := []Expiry{}
+	for _, r := range o.Wanted.Resources {
+		c, ok := r.(resource.Certificate)
+		if !ok || c.Host != hostname {
+			continue
+		}
+		if _, there := o.State.Probes[hostname].Files[c.Cert.Cert.Path]; !there {
+			out = append(out, Expiry{Name: c.Cert.Name, Why: "absent"})
+			continue
+		}
+		desc, err := pki.Describe([]byte(o.State.Probes[hostname].Texts[c.Cert.Cert.Path]))
+		if err != nil {
+			out = append(out, Expiry{Name: c.Cert.Name, Why: "unreadable"})
+			continue
+		}
+		out = append(out, o.expiry(c.Cert.Name, desc))
+	}
+	slices.SortStableFunc(out, func(a, b Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
+	return out
+}
+
+func (o *Observation) expiry(name string, d pki.Description) Expiry {
+	return Expiry{Name: name, NotAfter: d.NotAfter.UTC(), DaysLeft: int(d.NotAfter.Sub(o.Source.Now()) / (24 * time.Hour))}
+}
+
+func (o *Observation) authorities() []Expiry {
+	out := []Expiry{}
+	if o.State.CAHolder == "" {
+		return out
+	}
+	for _, ca := range pki.CAs() {
+		desc := o.State.Access.Bundle.Authority(ca.Name).Describe()
+		e := o.expiry(string(ca.Name), desc)
+		for _, p := range pki.Lifetime(desc, o.Source.Now()) {
+			e.Why = p.Summary
+		}
+		out = append(out, e)
+	}
+	return out
+}
+
+func (o *Observation) etcdStatus(ctx context.Context) EtcdStatus {
+	out := EtcdStatus{Members: []EtcdMember{}}
+	status, err := o.askEtcd(ctx)
+	if err != nil {
+		out.Text = err.Error()
+		return out
+	}
+	out.Health = Health{OK: true, Text: "healthy"}
+	if err := status.Err(); err != nil {
+		out.Health = Health{Text: err.Error()}
+	}
+	out.Quorum = status.Quorum().String()
+	for _, m := range status.Members {
+		if m.Leader {
+			out.Leader = m.String()
+		}
+		out.Members = append(out.Members, EtcdMember{Name: m.String(), Version: m.Version, Learner: m.Learner, DBBytes: m.DBSize, Trouble: m.Trouble()})
+	}
+	return out
+}
+
+// connectAnyAPIServer is a way to a cluster that exists even where its API did not answer: etcd
+// may, and why the API does not is worth telling.
+func (o *Observation) connectAnyAPIServer() (access *cluster.Client, done func()) {
+	if o.State.Phase != identity.Existing || o.State.Access.Exists() {
+		return o.State.Access, func() {}
+	}
+	access = o.Source.Access(o.State.Access.Bundle, o.Cluster.KubeMasters)
+	access.Open()
+	return access, access.Close
+}
+
+func (o *Observation) askEtcd(ctx context.Context) (etcd.Status, error) {
+	if o.State.Phase == "" {
+		return etcd.Status{}, assess.ErrNoKeys
+	}
+	access, done := o.connectAnyAPIServer()
+	defer done()
+	return access.EtcdStatus(ctx)
+}
+
+func (o *Observation) differences(ctx context.Context) Differences {
+	out := Differences{Pending: []Pending{}}
+	if o.CannotPlan != nil {
+		out.Why = o.CannotPlan.Error()
+		return out
+	}
+	p, err := o.Compare(ctx)
+	if err != nil {
+		out.Why = err.Error()
+		return out
+	}
+	refused := func(c plan.Change) bool { return assess.IsRefused(o.Refusals, c.ID.Host()) }
+	p.Changes = slices.DeleteFunc(p.Changes, refused)
+	out.Things = len(p.Changes)
+	for _, c := range p.Pending() {
+		if c.Before.IsUnknown() && o.State.CAHolder != "" {
+			out.Unseen++
+			continue
+		}
+		out.Pending = append(out.Pending, Pending{c.ID, c.Action, c.Reason})
+	}
+	return out
+}

@@ -1,0 +1,145 @@
+package status
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/evidence"
+	"github.com/droverctl/drover/provision/internal/preflight"
+	"github.com/droverctl/drover/provision/internal/reach"
+	"github.com/droverctl/drover/provision/listing"
+)
+
+// networkTrouble returns why the calico-node pods of nodes are not ready, by node. It lists them in one
+// request. What the API does not tell is left out, as are nodes whose kubelets are silent: the status of
+// their pods is outdated.
+func (o *Observation) networkTrouble(ctx context.Context) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
+	defer cancel()
+	api, err := o.State.API.Snapshot.API(ctx)
+	if err != nil {
+		return nil
+	}
+	set := desired.CalicoNode()
+	pods, _ := api.UnreadyPods(ctx, "", set) // after an error there are none
+	out := map[string]string{}
+	for _, p := range pods {
+		if !o.State.Node(p.Node).KubeletAlive {
+			continue
+		}
+		out[p.Node] = set.Name + " " + p.Why
+		if p.Container != "" {
+			out[p.Node] += fmt.Sprintf("; see its log: `kubectl -n %s logs %s -c %s`", p.Namespace, p.Name, p.Container)
+		}
+	}
+	return out
+}
+
+// unreachedAPIs returns by host the masters of which it does not reach the API server. Only API servers that
+// run are tried, and hosts whose sshd forwards connections. Where an endpoint is given, hosts use that
+// instead, and none is tried.
+func (o *Observation) unreachedAPIs(ctx context.Context) map[string][]string {
+	if o.Cluster.API.Endpoint != "" {
+		return nil
+	}
+	var masters []inventory.Host
+	for _, m := range o.Cluster.KubeMasters {
+		if o.State.Probes[m.Name].Units[manifests.APIServerUnit].Active == "active" {
+			masters = append(masters, m)
+		}
+	}
+	type pair struct {
+		host   string
+		master inventory.Host
+	}
+	var pairs []pair
+	var names []string
+	for _, h := range o.Cluster.Hosts() {
+		if o.Source.Fleet.Connected(h.Name) && o.Unreachable[h.Name] == nil && o.State.Probes[h.Name].Units[manifests.KubeletUnit].Active == "active" {
+			for _, m := range masters {
+				pairs, names = append(pairs, pair{h.Name, m}), append(names, h.Name)
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
+	defer cancel()
+	fails, nobody := make([]bool, len(pairs)), netip.MustParseAddrPort("127.0.0.1:1")
+	o.Source.Fleet.Each(names, func(i int, name string) error {
+		outcome, err := reach.Ask(ctx, o.Source.Fleet.Reader(name), netip.AddrPortFrom(pairs[i].master.Address, manifests.APIServerPort))
+		if err != nil || outcome == preflight.Connected {
+			return err
+		}
+		// A host whose sshd hangs seems to reach nothing: one that does not refuses this at once.
+		outcome, err = reach.Ask(ctx, o.Source.Fleet.Reader(name), nobody)
+		fails[i] = err == nil && outcome == preflight.Refused
+		return err
+	})
+	out := map[string][]string{}
+	for i, p := range pairs {
+		if fails[i] {
+			out[p.host] = append(out[p.host], p.master.Name)
+		}
+	}
+	return out
+}
+
+// blockingRules tells the firewall rules by which hosts do not reach API servers: those of the first few
+// hosts, as most have the same ones.
+func (o *Observation) blockingRules(ctx context.Context, unreached map[string][]string) []string {
+	const most = 3
+	hosts := slices.Sorted(maps.Keys(unreached))
+	var out []string
+	for _, name := range hosts[:min(len(hosts), most)] {
+		for _, r := range evidence.OutgoingRules(ctx, o.Source.Fleet.Reader(name), manifests.APIServerPort) {
+			out = append(out, fmt.Sprintf("%s: its firewall has the rule `%s`: there, `sudo nft delete rule %s handle %s` removes it until it is set again",
+				name, r.Text, r.Chain, r.Handle))
+		}
+	}
+	return out
+}
+
+// unreachedProblems tells which hosts do not reach which API servers: those with the same ones together.
+func (s Status) unreachedProblems() []string {
+	var order []string
+	hosts := map[string][]string{}
+	for _, h := range s.Hosts {
+		if len(h.UnreachedAPIs) == 0 {
+			continue
+		}
+		masters := strings.Join(h.UnreachedAPIs, ", ")
+		if hosts[masters] == nil {
+			order = append(order, masters)
+		}
+		hosts[masters] = append(hosts[masters], h.Name)
+	}
+	var out []string
+	for _, masters := range order {
+		out = append(out, fmt.Sprintf("%s: no connection to the API server of %s: a firewall or a missing route blocks TCP %d, there or on the way",
+			listing.Short(hosts[masters], mostCauses), masters, manifests.APIServerPort))
+	}
+	return append(out, s.rules...)
+}
+
+// waitsForPeer reports whether a host's BIRD has a session that is down. The readiness probe of calico-node
+// can fail because of that, but not because of a session that BIRD does not list: then calico-node has not
+// configured it.
+func (b BGPStatus) waitsForPeer(host string) bool {
+	for _, f5 := range b.BigIPs {
+		for _, s := range f5.Sessions {
+			if s.Host == host && s.AtHost != nil && !s.AtHost.Up() && s.AtHost.State != noSession {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(b.Mesh, func(m MeshStatus) bool {
+		isDown := func(peer string) bool { return !strings.HasSuffix(peer, ": "+noSession) }
+		return m.Host == host && slices.ContainsFunc(m.Down, isDown)
+	})
+}

@@ -1,0 +1,210 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/pki"
+)
+
+// isBare reports whether a host has nothing of a cluster, as after a reset.
+func (h HostStatus) isBare() bool {
+	for _, c := range h.Components {
+		if c.Version != "" || c.Unit != "" && c.State != "absent" {
+			return false
+		}
+	}
+	return len(h.Components) > 0
+}
+
+// isNew reports whether no apply has started its kubelet yet: it has never run a pod, and what it
+// lacks follows from that.
+func (h HostStatus) isNew() bool { return slices.Contains(h.unstarted(), manifests.KubeletUnit) }
+
+func (s Status) newHosts() map[string]bool {
+	out := map[string]bool{}
+	for _, h := range s.Hosts {
+		out[h.Name] = h.isNew()
+	}
+	return out
+}
+
+// unstarted are the units that no apply has started yet.
+func (h HostStatus) unstarted() []string {
+	var out []string
+	for _, c := range h.Components {
+		if c.Unstarted {
+			out = append(out, c.Unit)
+		}
+	}
+	return out
+}
+
+// networkFails reports whether a host's calico-node is not ready for another reason than a peer that does
+// not answer it.
+func (s Status) networkFails(h HostStatus) bool {
+	return h.Network != "" && !s.BGP.waitsForPeer(h.Name)
+}
+
+// mostCauses is up to how many differences are named; more are only counted.
+const mostCauses = 5
+
+// causes are the differences that others may follow from, as a changed file from which a program
+// does not start; none where there are many. What new hosts lack is no cause.
+func (s Status) causes() []Pending {
+	isNew := s.newHosts()
+	var out []Pending
+	for _, p := range s.Inventory.Pending {
+		if isNew[p.ID.Host()] {
+			continue
+		}
+		switch kind, _, _ := strings.Cut(p.ID.What(), ":"); kind {
+		case "file", "dir", "sysctl", "certificate", "artifact", "packages":
+			out = append(out, p)
+		}
+	}
+	if len(out) > mostCauses {
+		return nil
+	}
+	return out
+}
+
+// missingNode is a host's problem that has not joined, or was removed.
+const missingNode = "%s: the inventory names it, and the cluster has no such node: `drover apply` has it join; " +
+	"if it was removed, delete its block from the inventory"
+
+// findProblems tells what is not well: the causes before what follows from them, and after all that what was
+// never started.
+func (s Status) findProblems() []string {
+	var out []string
+	for _, r := range s.Refusals {
+		out = append(out, r.Text)
+	}
+	if s.Standing == "new" {
+		return append(out, fmt.Sprintf("there is no cluster %q yet: `drover apply` makes it", s.Cluster))
+	}
+	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	for _, h := range s.Hosts {
+		if s.API.OK && h.Node.Why == NoNode && !h.isNew() {
+			add(missingNode, h.Name)
+		}
+	}
+	causes := s.causes()
+	for _, p := range causes {
+		add("%s: %s differs from the inventory: %s: `drover apply` mends it", p.ID.Host(), p.ID.What(), p.Reason)
+	}
+	out = append(out, s.unreachedProblems()...)
+	for _, h := range s.Hosts {
+		if h.Away != "" {
+			add("%s: it is away: %s", h.Name, h.Away)
+			continue
+		}
+		if assess.IsRefused(s.Refusals, h.Name) || h.isBare() && h.Node.Why == NoNode { // what it lacks follows from that
+			continue
+		}
+		if h.isBare() && !h.isNew() {
+			add("%s: it has no component of the cluster: `drover apply` installs them", h.Name)
+			continue
+		}
+		for _, c := range h.Components {
+			switch {
+			case c.Unstarted: // told below
+			case !c.Up() && c.Why != "":
+				add("%s: %s is %s; %s", h.Name, c.Unit, c.State, c.Why)
+			case !c.Up():
+				add("%s: %s is %s", h.Name, c.Unit, c.State)
+			case c.Version == "" && c.Unit == "" && !h.isNew():
+				add("%s: %s is absent", h.Name, c.Name)
+			}
+		}
+		if h.isNew() {
+			continue
+		}
+		if s.networkFails(h) {
+			add("%s: %s", h.Name, h.Network)
+		}
+		for _, c := range h.Certificates {
+			switch {
+			case c.Why != "":
+				add("%s: the certificate %s is %s", h.Name, c.Name, c.Why)
+			case c.DaysLeft < int(pki.RenewBefore/(24*time.Hour)):
+				add("%s: the certificate %s ends in %d days: `drover apply` renews it", h.Name, c.Name, c.DaysLeft)
+			}
+		}
+	}
+	for _, ca := range s.Authorities {
+		if ca.Why != "" {
+			add("%s", ca.Why)
+		}
+	}
+	if !s.Etcd.OK && s.Etcd.Text != assess.ErrNoKeys.Error() { // told by why there are none
+		add("etcd: %s", strings.TrimPrefix(s.Etcd.Text, "etcd: "))
+	}
+	if !s.API.OK && s.API.Text != assess.ErrNoKeys.Error() {
+		add("API: %s", s.API.Text)
+	}
+	for _, h := range s.Hosts {
+		if s.API.OK && !h.Node.Ready && h.Node.Why != NoNode && !h.isNew() {
+			add("%s: the node %s", h.Name, h.Node.Why)
+		}
+	}
+	for _, name := range s.Strangers {
+		add("%s: it is a node of the cluster, but not in the inventory: `drover node remove %[1]s` removes it", name)
+	}
+	out = append(out, s.sessions().Problems()...)
+	for _, h := range s.Hosts {
+		switch units := h.unstarted(); {
+		case len(units) == 0 || assess.IsRefused(s.Refusals, h.Name):
+		case s.API.OK && h.Node.Why == NoNode && h.isNew():
+			add(missingNode, h.Name)
+		default:
+			add("%s: not started yet: %s: `drover apply` goes on from there", h.Name, strings.Join(units, ", "))
+		}
+	}
+	switch {
+	case s.Inventory.Why == assess.ErrNoKeys.Error():
+	case s.Inventory.Why != "":
+		add("inventory: what differs from it is not known: %s", s.Inventory.Why)
+	case len(s.Inventory.Pending)+s.Inventory.Unseen > len(causes):
+		unseen := ""
+		if s.Inventory.Unseen > 0 {
+			unseen = fmt.Sprintf(", and %d cannot be seen", s.Inventory.Unseen)
+		}
+		when := ""
+		if len(s.Refusals) > 0 { // plan is refused as well
+			when = ", when what is told first here is mended"
+		}
+		add("inventory: %d of %d things differ from it%s: `drover plan --full` shows them%s",
+			len(s.Inventory.Pending), s.Inventory.Things, unseen, when)
+	}
+	return out
+}
+
+// sessions are those between hosts that can have them: that a host has none which is away, empty, new,
+// another machine or without calico-node is told once, not by each of the others.
+func (s Status) sessions() BGPStatus {
+	told, isNew := map[string]bool{}, s.newHosts()
+	for _, h := range s.Hosts {
+		told[h.Name] = h.Away != "" || h.isBare() || h.isNew() || s.networkFails(h) || assess.IsRefused(s.Refusals, h.Name)
+	}
+	b := s.BGP
+	b.BigIPs, b.Mesh = slices.Clone(b.BigIPs), nil
+	for i := range b.BigIPs {
+		b.BigIPs[i].Sessions = slices.DeleteFunc(slices.Clone(b.BigIPs[i].Sessions), func(e BGPSession) bool { return told[e.Host] })
+		b.BigIPs[i].Findings = slices.DeleteFunc(slices.Clone(b.BigIPs[i].Findings), func(f BGPFinding) bool { return isNew[f.Host] })
+	}
+	for _, m := range s.BGP.Mesh {
+		m.Down = slices.DeleteFunc(slices.Clone(m.Down), func(peer string) bool {
+			name, _, _ := strings.Cut(peer, ": ")
+			return told[name]
+		})
+		if !told[m.Host] {
+			b.Mesh = append(b.Mesh, m)
+		}
+	}
+	return b
+}
