@@ -68,7 +68,8 @@ func TestPreflightTellsOfCapacity(t *testing.T) {
 
 func TestFactsText(t *testing.T) {
 	s := readiness.Survey{Cluster: &inventory.Cluster{Name: "one"}, Away: map[string]error{"n2": errors.New("no route")}}
-	m := readiness.Facts{Host: "m1", Kernel: "6.1.0", Arch: "x86_64", CPUs: 4, Memory: 8 << 30, Login: "ops", Sudo: true}
+	m := readiness.Facts{Host: "m1", Kernel: "6.1.0", Arch: "x86_64", CPUs: 4, Memory: 8 << 30}
+	m.Login, m.Sudo = "ops", true
 	m.OS.ID, m.OS.Version, m.Clock.Offset, m.Clock.Error = "debian", "12", -1500*time.Millisecond, 20*time.Millisecond
 	n := m
 	n.Host, n.Login, n.Sudo, n.Drover.Member, n.Drover.Began = "n1", "root", false, true, true

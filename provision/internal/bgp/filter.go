@@ -94,8 +94,8 @@ func readEntry(words []string) entry {
 // route bgp" and "show ip bgp neighbors". They show which announced prefixes are in use.
 func (p Peering) Heeding(routes, neighbors string) (Peering, error) {
 	var err error
-	p.sessions, _ = ParseNeighbors(neighbors) // if it cannot be parsed, no session counts as up
-	p.routes, err = ParseRoutes(routes)
+	p.live.sessions, _ = ParseNeighbors(neighbors) // if it cannot be parsed, no session counts as up
+	p.live.routes, err = ParseRoutes(routes)
 	return p, err
 }
 
@@ -103,7 +103,7 @@ func (p Peering) Heeding(routes, neighbors string) (Peering, error) {
 // example because of another BGPPeer.
 func (r running) foreignRoutes(p Peering) []netip.Prefix {
 	var found []netip.Prefix
-	for _, route := range p.routes {
+	for _, route := range p.live.routes {
 		if !within(route.Prefix, p.PodCIDR) && !within(route.Prefix, p.ServiceCIDR) &&
 			slices.ContainsFunc(route.NextHops, func(hop netip.Addr) bool { return p.knows(hop.String()) || r.groupOf[hop.String()] == p.Group() }) {
 			found = append(found, route.Prefix)
@@ -116,7 +116,7 @@ func (r running) foreignRoutes(p Peering) []netip.Prefix {
 // unknown.
 func (r running) allSessionsUp(p Peering) bool {
 	for address, group := range r.groupOf {
-		if group == p.Group() && !slices.ContainsFunc(p.sessions, func(s Session) bool { return s.Up() && s.Peer.String() == address }) {
+		if group == p.Group() && !slices.ContainsFunc(p.live.sessions, func(s Session) bool { return s.Up() && s.Peer.String() == address }) {
 			return false
 		}
 	}

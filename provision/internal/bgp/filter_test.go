@@ -56,7 +56,7 @@ func TestFilter(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.sessions = testPeering().sessions
+			p.live.sessions = testPeering().live.sessions
 			got, err := Delta(c.running, p)
 			if err != nil || !slices.Equal(got, c.want) {
 				t.Errorf("to be entered: %q, %v", got, err)
@@ -70,7 +70,7 @@ func TestFilter(t *testing.T) {
 	widened := full + "ip prefix-list drover-prod1 permit 192.0.2.0/24\n"
 	for _, text := range []string{former, widened} {
 		down := testPeering()
-		down.sessions = nil
+		down.live.sessions = nil
 		if got, err := Delta(text, down); err != nil || len(got) > 0 {
 			t.Errorf("without sessions: %q, %v", got, err)
 		}

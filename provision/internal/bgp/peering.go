@@ -25,11 +25,20 @@ type Peering struct {
 	// UID distinguishes clusters with the same name. It is empty if it is unknown, or must not be
 	// written.
 	UID string
+	Pruning
+	live liveState
+}
+
+// Pruning controls the removal of a BIG-IP's neighbors that are not in Peering.Neighbors.
+type Pruning struct {
 	// Known are the addresses of other hosts of the cluster, which are being removed.
 	Known []netip.Addr
 	// Keep means that no neighbor is removed, because the members of the cluster could not be read.
 	Keep bool
-	// Reported by the BIG-IP, see Heeding.
+}
+
+// liveState is what the BIG-IP has reported; see Heeding.
+type liveState struct {
 	routes   []Route
 	sessions []Session
 }

@@ -20,6 +20,17 @@ type Facts struct {
 	Clock  Clock  `json:"clock"`
 	// Conntrack is nf_conntrack_max, or 0 if connection tracking is not loaded.
 	Conntrack int64 `json:"conntrack_max,omitempty"`
+
+	Access
+	System
+	Network
+	Storage
+	Software
+	Installation
+}
+
+// Access describes how drover logs in to the host.
+type Access struct {
 	// Login is the SSH user. Sudo reports whether commands run through sudo.
 	Login string `json:"login"`
 	Sudo  bool   `json:"sudo"`
@@ -27,7 +38,10 @@ type Facts struct {
 	SudoLogs []string `json:"sudo_logs,omitempty"`
 	// SudoError is why sudo's settings could not be read.
 	SudoError string `json:"sudo_logs_unknown,omitempty"`
+}
 
+// System holds the identifiers of the host and its system-wide management.
+type System struct {
 	Hostname    string `json:"hostname"`
 	MachineID   string `json:"machine_id,omitempty"`
 	ProductUUID string `json:"product_uuid,omitempty"`
@@ -38,7 +52,10 @@ type Facts struct {
 
 	// Puppet is the path of the puppet program, if it is installed.
 	Puppet string `json:"puppet,omitempty"`
+}
 
+// Network describes the host's network configuration and open ports.
+type Network struct {
 	// NetworkSeen reports whether interfaces and routes could be read.
 	NetworkSeen bool        `json:"network_seen"`
 	Interfaces  []Interface `json:"interfaces"`
@@ -47,9 +64,16 @@ type Facts struct {
 	Nameservers []string    `json:"nameservers"`
 	// Resolves reports for each of Scope.Names whether the host can resolve it.
 	Resolves map[string]bool `json:"resolves,omitempty"`
+}
 
-	Disks        []Disk            `json:"disks"`
-	ReadOnly     []string          `json:"read_only,omitempty"` // read-only directories that drover needs to write to
+// Storage describes the file systems that drover writes to.
+type Storage struct {
+	Disks    []Disk   `json:"disks"`
+	ReadOnly []string `json:"read_only,omitempty"` // read-only directories that drover needs to write to
+}
+
+// Software describes the host's programs, kernel features and systemd units.
+type Software struct {
 	Commands     map[string]bool   `json:"commands"`
 	MissingFiles []string          `json:"lacks,omitempty"` // those of Scope.Files that are missing
 	Features     map[string]Answer `json:"kernel_features"`
@@ -58,7 +82,10 @@ type Facts struct {
 	Units []Unit `json:"units"` // those of Scope.Units that exist
 	// SystemdError is why the units could not be listed.
 	SystemdError string `json:"systemd_error,omitempty"`
+}
 
+// Installation describes an existing Kubernetes installation on the host.
+type Installation struct {
 	Leftovers Leftovers   `json:"left"`
 	Drover    DroverState `json:"drover"`
 	// Authorities describes the cluster's CA certificates on the host.
