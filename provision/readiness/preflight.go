@@ -127,7 +127,7 @@ func (s surveyor) reachable(ctx context.Context, facts map[string]Facts, unreach
 			links[i].Listener = preflight.Signed
 		}
 	}
-	return reach.Look(ctx, hosts, s.Fleet.Listen, links)
+	return reach.Test(ctx, hosts, s.Fleet.Listen, links)
 }
 
 // SurveyHosts asks hosts that were reached what they are, all at once.

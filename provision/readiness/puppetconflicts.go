@@ -38,7 +38,7 @@ func (s surveyor) managed(ctx context.Context, programs map[string]string, claim
 	var mu sync.Mutex
 	hosts := slices.DeleteFunc(s.Fleet.Names(), func(name string) bool { return programs[name] == "" })
 	s.Fleet.Each(hosts, func(_ int, name string) error {
-		l, err := puppet.LookAt(ctx, s.Fleet.Reader(name), puppet.Agent{Program: programs[name]}, true)
+		l, err := puppet.Query(ctx, s.Fleet.Reader(name), puppet.Agent{Program: programs[name]}, true)
 		if err == nil {
 			s.Fleet.KnowAgent(name, l.Agent)
 		}

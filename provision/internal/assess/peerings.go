@@ -27,7 +27,7 @@ func (a *assessor) warnOfPeerings() {
 			texts := a.State.Probes[f5.Name].Texts
 			sessions, _ := bgp.ParseNeighbors(texts[facts.Neighbors])
 			found = bgp.Crowded(want, sessions)
-			if heeding, err := want.Heeding(texts[facts.Routes], texts[facts.Neighbors]); err == nil {
+			if heeding, err := want.WithLiveState(texts[facts.Routes], texts[facts.Neighbors]); err == nil {
 				if why := bgp.Unfiltered(texts[facts.RunningConfig], heeding); why != "" {
 					a.Warnings = append(a.Warnings, why)
 				}

@@ -47,7 +47,7 @@ func Delta(text string, want Peering) ([]string, error) {
 	}
 	inside = append(inside, processSettings(have, want)...)
 	var filter filter
-	if strangers, _ := groupMembers(have, want); len(strangers) > 0 && have.owner(want.Group()) != want.UID {
+	if unknown, _ := groupMembers(have, want); len(unknown) > 0 && have.owner(want.Group()) != want.UID {
 		want.UID = "" // the members are unknown, so do not claim the group yet
 	} else {
 		filter = filterOf(have, want)

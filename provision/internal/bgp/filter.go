@@ -90,9 +90,9 @@ func readEntry(words []string) entry {
 	return e
 }
 
-// Heeding returns the peering with the routes and sessions that the BIG-IP reports in "show ip
+// WithLiveState returns the peering with the routes and sessions that the BIG-IP reports in "show ip
 // route bgp" and "show ip bgp neighbors". They show which announced prefixes are in use.
-func (p Peering) Heeding(routes, neighbors string) (Peering, error) {
+func (p Peering) WithLiveState(routes, neighbors string) (Peering, error) {
 	var err error
 	p.live.sessions, _ = ParseNeighbors(neighbors) // if it cannot be parsed, no session counts as up
 	p.live.routes, err = ParseRoutes(routes)

@@ -52,7 +52,7 @@ func TestFilter(t *testing.T) {
 		"said otherwise":                {strings.Replace(full, servicesLine, "ip prefix-list drover-prod1 seq 3 permit 10.101.0.0/16 ge 16", 1), own, nil, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, err := testPeering().Heeding(c.routes, "")
+			p, err := testPeering().WithLiveState(c.routes, "")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -75,7 +75,7 @@ func TestFilter(t *testing.T) {
 			t.Errorf("without sessions: %q, %v", got, err)
 		}
 	}
-	if _, err := testPeering().Heeding("% BGP is busy", ""); err == nil {
+	if _, err := testPeering().WithLiveState("% BGP is busy", ""); err == nil {
 		t.Error("missing output counts as no routes")
 	}
 }

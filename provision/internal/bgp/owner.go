@@ -53,11 +53,11 @@ func checkOwner(have running, want Peering) error {
 	if owner != "" && owner == want.UID {
 		return nil
 	}
-	strangers, known := groupMembers(have, want)
-	if len(strangers) == 0 || owner == "" && want.Keep && known > 0 {
+	unknown, known := groupMembers(have, want)
+	if len(unknown) == 0 || owner == "" && want.Keep && known > 0 {
 		return nil
 	}
-	return &ForeignGroupError{BigIP: want.BigIP, Group: g, AS: have.as, UID: want.UID, Owner: owner, Unknown: strangers}
+	return &ForeignGroupError{BigIP: want.BigIP, Group: g, AS: have.as, UID: want.UID, Owner: owner, Unknown: unknown}
 }
 
 func (p Peering) knows(address string) bool {
@@ -67,15 +67,15 @@ func (p Peering) knows(address string) bool {
 
 // groupMembers returns the members of the group that the cluster does not know, and the number of
 // those that it knows.
-func groupMembers(have running, want Peering) (strangers []string, known int) {
+func groupMembers(have running, want Peering) (unknown []string, known int) {
 	for _, a := range slices.SortedFunc(maps.Keys(have.groupOf), compareAddrs) {
 		switch {
 		case have.groupOf[a] != want.Group():
 		case want.knows(a):
 			known++
 		default:
-			strangers = append(strangers, a)
+			unknown = append(unknown, a)
 		}
 	}
-	return strangers, known
+	return unknown, known
 }

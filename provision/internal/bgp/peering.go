@@ -37,7 +37,7 @@ type Pruning struct {
 	Keep bool
 }
 
-// liveState is what the BIG-IP has reported; see Heeding.
+// liveState is what the BIG-IP has reported; see WithLiveState.
 type liveState struct {
 	routes   []Route
 	sessions []Session
@@ -61,8 +61,8 @@ type Neighbor struct {
 	// Kept marks a member that is not in the inventory. It keeps its session and routes, but they
 	// are not required, because the member may be about to be removed.
 	Kept bool
-	// Away marks a host that cannot be reached, so that its session is not required.
-	Away bool
+	// Unreachable marks a host that cannot be reached, so that its session is not required.
+	Unreachable bool
 }
 
 // New returns the peering of a BIG-IP with the hosts of the inventory. The caller adds their blocks
@@ -124,5 +124,5 @@ func (p Peering) inInventory() []Neighbor {
 
 // required returns the neighbors whose sessions and routes are required.
 func (p Peering) required() []Neighbor {
-	return slices.DeleteFunc(p.sorted(), func(n Neighbor) bool { return n.Kept || n.Away })
+	return slices.DeleteFunc(p.sorted(), func(n Neighbor) bool { return n.Kept || n.Unreachable })
 }

@@ -27,7 +27,7 @@ func (p *patcher) container(list []corev1.Container, name string) container {
 // variable is an environment variable of a container.
 type variable struct {
 	name, value string
-	there       bool // the release sets it too; if it does not, it has probably been renamed
+	inRelease   bool // the release sets it too; if it does not, it has probably been renamed
 }
 
 // nodeEnv returns the variables that drover sets for every calico-node.
@@ -36,7 +36,7 @@ func nodeEnv() []variable {
 		// drover creates the pool. Otherwise the first node to start would create a default one
 		// with IPIP, before the inventory's pool exists.
 		{name: "NO_DEFAULT_POOLS", value: "true"},
-		{name: "CALICO_IPV4POOL_IPIP", value: "Never", there: true},
+		{name: "CALICO_IPV4POOL_IPIP", value: "Never", inRelease: true},
 		// BGP must use the address that the inventory and the BIG-IPs have; "first-found" may
 		// choose another one on hosts with several interfaces.
 		{name: "IP_AUTODETECTION_METHOD", value: "kubernetes-internal-ip"},
@@ -64,7 +64,7 @@ func (c container) set(vars ...variable) {
 		switch i := c.index(v.name); {
 		case i >= 0:
 			c.c.Env[i] = value
-		case v.there:
+		case v.inRelease:
 			c.p.fail("container %s has no variable %s", c.c.Name, v.name)
 		default:
 			c.c.Env = append(c.c.Env, value)
@@ -106,8 +106,8 @@ func (c container) resources(r corev1.ResourceRequirements) {
 	}
 }
 
-// askReadiness sets the period of the readiness probe in seconds.
-func (c container) askReadiness(every int32) {
+// setReadinessPeriod sets the period of the readiness probe in seconds.
+func (c container) setReadinessPeriod(every int32) {
 	if c.c == nil {
 		return
 	}

@@ -144,7 +144,7 @@ func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 
 // missingConfig returns the lines that are missing in the configuration of a BIG-IP.
 func missingConfig(seen facts.Snapshot, want bgp.Peering) ([]string, error) {
-	want, err := want.Heeding(seen.Texts[facts.Routes], seen.Texts[facts.Neighbors])
+	want, err := want.WithLiveState(seen.Texts[facts.Routes], seen.Texts[facts.Neighbors])
 	if err != nil {
 		return nil, err
 	}
@@ -202,7 +202,7 @@ func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 		}
 		peering := b.Kept.Peering(b.Cluster, f5)
 		for i, n := range peering.Neighbors {
-			peering.Neighbors[i].Blocks, peering.Neighbors[i].Away = blocks.Announced(n.Name), b.Away(n.Name)
+			peering.Neighbors[i].Blocks, peering.Neighbors[i].Unreachable = blocks.Announced(n.Name), b.Away(n.Name)
 		}
 		sessions, err := bgp.ParseNeighbors(snap.Texts[facts.Neighbors])
 		if err != nil {

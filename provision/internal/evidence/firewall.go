@@ -16,10 +16,9 @@ type Rule struct {
 	Handle string
 }
 
-// OutgoingRules lists the rules by which a host blocks its own connections to a TCP port, whatever the
-// address. It takes one round trip. Other rules may block them too, such as one for some addresses or a
-// chain's policy: those are not listed, because they may be there for a reason. Of a host that cannot be
-// asked, there are none.
+// OutgoingRules lists the nftables rules that block all of a host's outgoing connections to a TCP port. Rules for some addresses
+// only and chain policies are omitted, because they may be intended. It takes one round trip, and returns nil if the host cannot
+// be probed.
 func OutgoingRules(ctx context.Context, h host.Reader, port int) []Rule {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
@@ -31,7 +30,7 @@ func OutgoingRules(ctx context.Context, h host.Reader, port int) []Rule {
 	return outgoingRules(string(res.Stdout), port)
 }
 
-// outgoingRules reads what nft prints: tables with chains, the hook of a chain, and a rule a line.
+// outgoingRules parses the output of `nft -a list ruleset`.
 func outgoingRules(ruleset string, port int) []Rule {
 	blocks := regexp.MustCompile(fmt.Sprintf(
 		`^(tcp dport (?:%[1]d|\{ (?:\d+, )*%[1]d(?:, \d+)* \})(?: counter packets \d+ bytes \d+)? (?:drop|reject)) # handle (\d+)$`, port))

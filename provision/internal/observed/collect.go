@@ -146,7 +146,7 @@ func (c *collector) readKeys(ctx context.Context) error {
 // LookKeys gets from a master what it takes to look at its cluster: no private key, where the
 // master can sign by itself. read is why the private keys had to be read; nil when they were not.
 func (s Source) LookKeys(ctx context.Context, master string) (keys *trust.Bundle, read, err error) {
-	keys, why := trust.Look(ctx, s.Fleet.Reader(master), s.Now())
+	keys, why := trust.ReadPublic(ctx, s.Fleet.Reader(master), s.Now())
 	if why == nil || ctx.Err() != nil {
 		return keys, nil, why
 	}

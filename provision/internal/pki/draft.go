@@ -18,7 +18,7 @@ type Draft struct {
 
 // signedForm is a certificate in ASN.1 (RFC 5280, section 4.1).
 type signedForm struct {
-	Said      asn1.RawValue // tbsCertificate
+	TBS       asn1.RawValue // tbsCertificate
 	Algorithm asn1.RawValue
 	Signature asn1.BitString
 }
@@ -40,7 +40,7 @@ func NewDraft(issuer string, l Leaf, now time.Time) (Draft, error) {
 }
 
 // ToSign returns the data that the CA must sign with ECDSA and SHA-256.
-func (d Draft) ToSign() []byte { return d.form.Said.FullBytes }
+func (d Draft) ToSign() []byte { return d.form.TBS.FullBytes }
 
 // Signed returns the certificate with the given ASN.1 signature, and its key. It returns an error
 // if the signature is not from the CA.

@@ -216,7 +216,7 @@ func TestWaivers(t *testing.T) {
 		"FAIL swap-on n1: 1.0 GiB of swap are on, with which the kubelet refuses to start",
 		"FAIL swap-on n2: 1.0 GiB of swap are on, with which the kubelet refuses to start",
 		"FAIL swap-on m1: 1.0 GiB of swap are on, with which the kubelet refuses to start [waived: it is small]",
-		"WARN dns-broken n2: /etc/resolv.conf names no name server, so pods there will find no names but the cluster's [waived: no pod needs it]",
+		"WARN dns-broken n2: /etc/resolv.conf names no name server, so pods there can only resolve cluster names [waived: no pod needs it]",
 	}
 	if d := cmp.Diff(want, lines(w.check())); d != "" || !w.check().HasErrors() {
 		t.Errorf("-want +got:\n%s", d)

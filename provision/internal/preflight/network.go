@@ -33,7 +33,7 @@ func addressAbsent(_ *inventory.Cluster, s subject) diag.Problems {
 	return diag.Problems{{
 		Measured: measured, Wanted: s.Address.String(),
 		Summary: fmt.Sprintf("none of its interfaces has the address %s, which its components are to listen on (it has %s)", s.Address, measured),
-		Fix:     "write the address that the host itself has; one that is translated on the way to it goes into ssh_config as its HostName",
+		Fix:     "use an address of one of the host's interfaces; put a NAT address into ssh_config as its HostName",
 		At:      s.Where.At("address").Ptr(),
 	}}
 }
@@ -142,7 +142,7 @@ func dnsBroken(_ *inventory.Cluster, s subject) diag.Problems {
 		if len(s.facts.Nameservers) == 0 {
 			all = append(all, diag.Problem{
 				Severity: diag.Warning, Measured: "no name server", Wanted: "a name server",
-				Summary: "/etc/resolv.conf names no name server, so pods there will find no names but the cluster's",
+				Summary: "/etc/resolv.conf names no name server, so pods there can only resolve cluster names",
 				Fix:     "name one in /etc/resolv.conf",
 			})
 		}

@@ -145,13 +145,13 @@ func TestLinks(t *testing.T) {
 	w.c.KubeNodes[1].Kubelet.Config = inventory.Settings{"port": int64(10260)}
 	w.f["m2"] = w.f["m1"]
 	want := []string{
-		"m1 f5 179 peer (can do without)", "m1 m2 10250 nobody", "m1 m2 2379 nobody (can do without)", "m1 m2 2380 nobody", "m1 m2 6443 nobody",
-		"m1 n1 10250 nobody", "m1 n2 10260 nobody",
+		"m1 f5 179 peer (can do without)", "m1 m2 10250 not listening", "m1 m2 2379 not listening (can do without)", "m1 m2 2380 not listening", "m1 m2 6443 not listening",
+		"m1 n1 10250 not listening", "m1 n2 10260 not listening",
 		// The greater address as text is not that as a number.
-		"m2 f5 179 peer (can do without)", "m2 m1 10250 nobody", "m2 m1 179 nobody", "m2 m1 2379 nobody (can do without)", "m2 m1 2380 nobody", "m2 m1 6443 nobody",
-		"m2 n1 10250 nobody", "m2 n1 179 nobody", "m2 n2 10260 nobody", "m2 n2 179 nobody",
-		"n1 f5 179 peer (can do without)", "n1 m1 179 nobody", "n1 m1 6443 nobody", "n1 m2 6443 nobody",
-		"n2 f5 179 peer (can do without)", "n2 m1 179 nobody", "n2 m1 6443 nobody", "n2 m2 6443 nobody", "n2 n1 179 nobody",
+		"m2 f5 179 peer (can do without)", "m2 m1 10250 not listening", "m2 m1 179 not listening", "m2 m1 2379 not listening (can do without)", "m2 m1 2380 not listening", "m2 m1 6443 not listening",
+		"m2 n1 10250 not listening", "m2 n1 179 not listening", "m2 n2 10260 not listening", "m2 n2 179 not listening",
+		"n1 f5 179 peer (can do without)", "n1 m1 179 not listening", "n1 m1 6443 not listening", "n1 m2 6443 not listening",
+		"n2 f5 179 peer (can do without)", "n2 m1 179 not listening", "n2 m1 6443 not listening", "n2 m2 6443 not listening", "n2 n1 179 not listening",
 	}
 	if d := cmp.Diff(want, told(Links(w.c, w.f, all))); d != "" {
 		t.Errorf("a new cluster (-want +got):\n%s", d)
@@ -166,14 +166,14 @@ func TestLinks(t *testing.T) {
 	delete(w.f, "m2")
 	w.c.API.Endpoint = ""
 	want = []string{
-		"m1 n2 10260 nobody", "m2 n2 10260 nobody", "m2 n2 179 nobody",
-		"n2 f5 179 peer (can do without)", "n2 m1 179 unknown", "n2 m1 6443 somebody", "n2 m2 6443 unknown",
+		"m1 n2 10260 not listening", "m2 n2 10260 not listening", "m2 n2 179 not listening",
+		"n2 f5 179 peer (can do without)", "n2 m1 179 unknown", "n2 m1 6443 listening", "n2 m2 6443 unknown",
 	}
 	if d := cmp.Diff(want, told(Links(w.c, w.f, func(h string) bool { return h != "n1" }))); d != "" {
 		t.Errorf("a node that joins (-want +got):\n%s", d)
 	}
 	// A run was killed on n2 after its kubelet had begun, which brings the others up.
-	for active, want := range map[string]string{"active": "m1 n2 10260 unknown", "activating": "m1 n2 10260 unknown", "inactive": "m1 n2 10260 nobody"} {
+	for active, want := range map[string]string{"active": "m1 n2 10260 unknown", "activating": "m1 n2 10260 unknown", "inactive": "m1 n2 10260 not listening"} {
 		f := w.f["n2"]
 		f.Units = []survey.Unit{{Name: "kubelet.service", Active: active, Ours: true}, {Name: "etcd.service", Active: "active"}}
 		w.f["n2"] = f
@@ -182,7 +182,7 @@ func TestLinks(t *testing.T) {
 		}
 	}
 	w.c.API.Endpoint = "k8s.example.net:6443"
-	if got := told(Links(w.c, w.f, all)); slices.Contains(got, "n2 m1 6443 somebody") {
+	if got := told(Links(w.c, w.f, all)); slices.Contains(got, "n2 m1 6443 listening") {
 		t.Error("nobody goes to a master past the operator's endpoint")
 	}
 	w.member("n1")

@@ -195,7 +195,7 @@ func rows(nginx survey.Listener) map[string]row {
 					f.Login, f.SudoError = "deploy", "sudo: sorry, you must have a tty to run sudo"
 				})
 			},
-			want: []string{"FAIL sudo-logs n1: sudo does not tell whether it logs there what deploy sends, which holds keys and passwords: sudo: sorry, you must have a tty to run sudo"},
+			want: []string{"FAIL sudo-logs n1: cannot determine whether sudo logs what deploy sends, which includes keys and passwords: sudo: sorry, you must have a tty to run sudo"},
 		},
 		"a read-only /etc": {
 			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.ReadOnly = []string{"/etc", "/opt"} }) },
@@ -294,7 +294,7 @@ func rows(nginx survey.Listener) map[string]row {
 			},
 			want: []string{
 				"FAIL dns-broken n1: /etc/resolv.conf names 127.0.0.53: in CoreDNS's pod that is CoreDNS itself, which refuses to start when it would ask itself",
-				"WARN dns-broken n2: /etc/resolv.conf names no name server, so pods there will find no names but the cluster's",
+				"WARN dns-broken n2: /etc/resolv.conf names no name server, so pods there can only resolve cluster names",
 			},
 		},
 		"name servers that the kubelet is told": {

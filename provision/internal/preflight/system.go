@@ -202,7 +202,7 @@ func sudoLogs(_ *inventory.Cluster, s subject) diag.Problems {
 	if why := s.facts.SudoError; why != "" {
 		return diag.Problems{{
 			Measured: "not known", Wanted: "no log of what is sent",
-			Summary: fmt.Sprintf("sudo does not tell whether it logs there what %s sends, which holds keys and passwords: %s", s.facts.Login, why),
+			Summary: fmt.Sprintf("cannot determine whether sudo logs what %s sends, which includes keys and passwords: %s", s.facts.Login, why),
 			Fix:     survey.SudoListFix(s.facts.Login),
 			At:      s.SSH.Where.At("become").Ptr(),
 		}}

@@ -107,8 +107,8 @@ const (
 	queryLimit = 2 * time.Minute
 )
 
-// LookAt queries an agent and, if managed is set, what it manages.
-func LookAt(ctx context.Context, h host.Reader, a Agent, managed bool) (Status, error) {
+// Query queries an agent and, if managed is set, what it manages.
+func Query(ctx context.Context, h host.Reader, a Agent, managed bool) (Status, error) {
 	want := ""
 	if managed {
 		want, a = "yes", Agent{Program: a.Program} // the path of the catalog must be queried too

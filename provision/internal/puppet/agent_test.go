@@ -227,7 +227,7 @@ func TestAnAgentIsDisabledAndEnabled(t *testing.T) {
 		if n := parseNote(string(note)); err != nil || n.Run != hold.Run.ID || n.Lock != m.path("state/agent_disabled.lock") {
 			t.Errorf("noted %q, %v", note, err)
 		}
-		l, err := LookAt(t.Context(), m, a, false)
+		l, err := Query(t.Context(), m, a, false)
 		if err != nil || !l.Disabled || RunOf(l.Reason) != hold.Run.ID || l.Running() {
 			t.Errorf("%+v, %v", l, err)
 		}
@@ -324,7 +324,7 @@ func TestARunningAgentIsWaitedFor(t *testing.T) {
 	if err := os.WriteFile(m.path("state/agent_catalog_run.lock"), []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if l, err := LookAt(t.Context(), m, m.agent(), false); err != nil || l.Running() {
+	if l, err := Query(t.Context(), m, m.agent(), false); err != nil || l.Running() {
 		t.Errorf("a stale lock reads as %+v, %v", l, err)
 	}
 }
@@ -349,7 +349,7 @@ func TestTheCallerIsLeftAlone(t *testing.T) {
 	if err != nil || a.Lock != "" || m.reason() != "" || len(said) != 1 || !strings.Contains(said[0], "started this run") {
 		t.Errorf("%+v, %v; disabled for %q; said %q", a, err, m.reason(), said)
 	}
-	l, err := LookAt(t.Context(), m, m.agent(), false)
+	l, err := Query(t.Context(), m, m.agent(), false)
 	if err != nil || !self.Is(l.State) {
 		t.Fatalf("%+v, %v", l, err)
 	}

@@ -38,7 +38,7 @@ const pollInterval = 2 * time.Second
 // Release, also after an error. It is empty if nothing was disabled: an agent that is already
 // disabled stays so, and an agent that started this process is not disabled.
 func (o Hold) Take(ctx context.Context, w host.Writer, a Agent) (Agent, error) {
-	l, err := LookAt(ctx, w, a, false)
+	l, err := Query(ctx, w, a, false)
 	if err != nil {
 		return Agent{}, err
 	}
@@ -104,7 +104,7 @@ func (o Hold) waitUntilIdle(ctx context.Context, h host.Reader, a Agent, now Sta
 	err := wait.For(ctx, wait.Condition{
 		What: "Puppet's agent on " + h.Name() + " to end its run", Limit: o.Wait, Every: pollInterval,
 		Check: func(ctx context.Context) error {
-			l, err := LookAt(ctx, h, a, false)
+			l, err := Query(ctx, h, a, false)
 			if err != nil {
 				return err
 			}

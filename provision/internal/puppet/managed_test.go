@@ -35,7 +35,7 @@ include hard
 	if out, err := apply.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	l, err := LookAt(t.Context(), m, m.agent(), true)
+	l, err := Query(t.Context(), m, m.agent(), true)
 	if err != nil || l.Managed.From != "catalog" || l.Managed.At.IsZero() || l.Managed.Why != "" {
 		t.Fatalf("%v, %+v", err, l.Managed)
 	}
@@ -60,7 +60,7 @@ func TestWhatIsKnownWithoutACatalog(t *testing.T) {
 	m := newMachine(t, t.TempDir(), played)
 	look := func() catalog.Managed {
 		t.Helper()
-		l, err := LookAt(t.Context(), m, m.agent(), true)
+		l, err := Query(t.Context(), m, m.agent(), true)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -37,9 +37,9 @@ const (
 	maxConcurrent = 128
 )
 
-// Look tests all links. It starts temporary listeners where needed and stops them before it returns. An error means that a
+// Test tests all links. It starts temporary listeners where needed and stops them before it returns. An error means that a
 // listener could not be stopped; it then exits by itself.
-func Look(ctx context.Context, hosts map[string]Host, listen Listen, links []preflight.Link) (preflight.Reach, error) {
+func Test(ctx context.Context, hosts map[string]Host, listen Listen, links []preflight.Link) (preflight.Reach, error) {
 	l := tester{hosts: hosts, start: listen, reach: preflight.Reach{CannotConnect: map[string]string{}, CannotListen: map[string]string{}, NoForwarding: map[string]bool{}}}
 	listeners := l.listen(ctx, links)
 	attempts := l.try(ctx, links)

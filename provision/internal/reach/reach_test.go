@@ -131,7 +131,7 @@ func TestLook(t *testing.T) {
 		n.blocked["b 10.0.0.5:179"] = &host.TunnelError{Message: "Protocol not available"}
 		hosts := n.with(t, "a", "b", "c")
 		began := time.Now()
-		r, err := Look(t.Context(), hosts, listen(hosts), []preflight.Link{
+		r, err := Test(t.Context(), hosts, listen(hosts), []preflight.Link{
 			link("b", "a", "10.0.0.1:6443", preflight.NotListening), link("c", "a", "10.0.0.1:6443", preflight.NotListening), link("c", "a", "10.0.0.1:179", preflight.NotListening),
 			link("a", "b", "10.0.0.2:10250", preflight.NotListening), link("a", "c", "10.0.0.3:10250", preflight.Listening), link("b", "c", "10.0.0.3:179", preflight.Unknown),
 			link("a", "f5", "10.0.0.5:179", preflight.Peer), link("b", "f5", "10.0.0.5:179", preflight.Peer),
@@ -170,7 +170,7 @@ func TestLookWhereItCannot(t *testing.T) {
 	hosts["d"].(machine).HandleScript("# drover unlisten", func(*hosttest.State, hosttest.Call) host.Result {
 		return host.Result{Stdout: []byte("inactive\n")}
 	})
-	r, err := Look(t.Context(), hosts, listen(hosts), []preflight.Link{
+	r, err := Test(t.Context(), hosts, listen(hosts), []preflight.Link{
 		link("a", "b", "10.0.0.2:6443", preflight.NotListening), link("a", "b", "10.0.0.2:10250", preflight.Unknown),
 		link("c", "f5", "10.0.0.5:179", preflight.Peer), link("c", "d", "10.0.0.4:179", preflight.NotListening), link("a", "d", "10.0.0.4:179", preflight.NotListening),
 	})
@@ -202,7 +202,7 @@ func TestLookEnds(t *testing.T) {
 			n.blocked["a "+at] = errSilent
 		}
 		began := time.Now()
-		r, err := Look(t.Context(), hosts, listen(hosts), links)
+		r, err := Test(t.Context(), hosts, listen(hosts), links)
 		if took := time.Since(began); err != nil || took > totalLimit || len(n.ears) > 0 || !strings.Contains(r.CannotConnect["a"], "took more than") || len(r.Attempts) > 0 {
 			t.Errorf("%s, %v, %v, %v", took, err, n.ears, r.CannotConnect)
 		}
@@ -210,7 +210,7 @@ func TestLookEnds(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, stop)
 		began = time.Now()
-		if _, err := Look(ctx, hosts, listen(hosts), links[:1]); err != nil || time.Since(began) != time.Second || len(n.ears) > 0 {
+		if _, err := Test(ctx, hosts, listen(hosts), links[:1]); err != nil || time.Since(began) != time.Second || len(n.ears) > 0 {
 			t.Errorf("stopped: %v after %s, %v", err, time.Since(began), n.ears)
 		}
 	})
@@ -224,7 +224,7 @@ func TestLookThatCannotEndAListener(t *testing.T) {
 	hosts["b"].(machine).HandleScript("# drover unlisten", func(*hosttest.State, hosttest.Call) host.Result {
 		return host.Result{Exit: 1, Stderr: []byte("no bus")}
 	})
-	r, err := Look(t.Context(), hosts, listen(hosts), []preflight.Link{link("a", "b", "10.0.0.2:6443", preflight.NotListening)})
+	r, err := Test(t.Context(), hosts, listen(hosts), []preflight.Link{link("a", "b", "10.0.0.2:6443", preflight.NotListening)})
 	if err == nil || !strings.Contains(err.Error(), "no bus") || len(r.Attempts) > 0 {
 		t.Errorf("%v, %+v", err, r)
 	}

@@ -117,8 +117,8 @@ func (r *Request) Parse(out []byte) (*Bundle, error) {
 	return b, nil
 }
 
-// Look asks a master for a bundle without keys, in one round trip.
-func Look(ctx context.Context, master host.Reader, now time.Time) (*Bundle, error) {
+// ReadPublic asks a master for a bundle without keys, in one round trip.
+func ReadPublic(ctx context.Context, master host.Reader, now time.Time) (*Bundle, error) {
 	r, err := NewRequest(now)
 	if err != nil {
 		return nil, err
