@@ -152,7 +152,7 @@ func TestMixed(t *testing.T) {
 
 func TestHowManyMore(t *testing.T) {
 	p := Place(same(10, 2, Resources{4000, 16 * gib, 110}), []Workload{web(30, 1000, gib)})
-	if pods, short, why := p.HowManyMore(web(0, 1000, gib)); pods != 10 || short != ShortCPU || !strings.Contains(why, "asks for 1, the largest free is 0") {
+	if pods, short, why := p.HowManyMore(web(0, 1000, gib)); pods != 10 || short != ShortCPU || !strings.Contains(why, "requests 1, the largest free is 0") {
 		t.Errorf("10 × 4 − 30 = 10 more of the same: %d, %s: %s", pods, short, why)
 	}
 	other := Workload{Name: "other", Requests: Resources{CPU: 100, Memory: gib}}
