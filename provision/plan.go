@@ -8,6 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/details"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
@@ -55,6 +56,9 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error)
 	}
 	found.Unreachable = leftOut(found, proposal)
 	changes, unseen, err := compare(ctx, found, proposal.Wanted)
+	if err == nil && !c.options.noDetails {
+		details.Add(ctx, &changes, found.Cluster, proposal.Wanted.Resources, c.reader)
+	}
 	return &Plan{
 		Plan: changes, Unreachable: found.Unreachable, Waiting: found.Waiting,
 		Warnings: slices.Concat(found.Warnings, proposal.Warnings, unseen), Unseen: slices.Concat(found.Unseen, unseen),
