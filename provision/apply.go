@@ -41,7 +41,7 @@ func (l *Lock) Apply(p *Plan, sink report.Sink) Result {
 func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	c, ctx := l.client, l.Context()
 	source, api := c.source(p.found.Cluster), p.found.State.Access
-	api.Open() // from here on there is a cluster to ask
+	api.Open() // a new cluster gets its API during the run
 	writers := map[string]host.Writer{}
 	for _, name := range c.fleet.Names() {
 		w, err := c.fleet.Writer(name, l.lease)
@@ -52,7 +52,7 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	}
 	byID := p.proposal.Wanted.ByID()
 	releases := artifact.NewStore(fetcher(p.found.Cluster, c.options.Cache))
-	defer releases.Close() // what is in it has no name and can be had again
+	defer releases.Close() // it holds only unlinked temporary files
 	peers := artifactPeers(p.found.Cluster, p.Plan, byID, sink, c.options.Now)
 	if peers != nil {
 		defer peers.End(ctx)
@@ -74,24 +74,24 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	return Result{Report: r, Rollbacks: rollBack(ctx, p, r)}
 }
 
-// prepareHost readies a host for its changes: its Puppet agent does not run, and its fact, which
-// tells of them when all are made, is marked until then.
+// prepareHost returns the hook that runs before the first change on a host. It disables the Puppet agent, and marks
+// the host's Puppet fact as changing until the run rewrites it.
 func prepareHost(p plan.Plan, agents *fleet.PuppetAgents, writers map[string]host.Writer) func(ctx context.Context, name string, waiting func(string)) error {
-	moves := map[string]bool{} // hosts' facts
+	factChanges := map[string]bool{} // hosts whose existing fact is rewritten
 	for _, c := range p.Pending() {
 		if name := c.ID.Host(); c.ID == resource.FactID(name) && c.Before != nil {
-			moves[name] = true
+			factChanges[name] = true
 		}
 	}
 	return func(ctx context.Context, name string, waiting func(string)) error {
-		if err := agents.Disable(ctx, name, waiting); err != nil || !moves[name] {
+		if err := agents.Disable(ctx, name, waiting); err != nil || !factChanges[name] {
 			return err
 		}
 		return resource.Changing(ctx, writers[name])
 	}
 }
 
-// readKeys reads the cluster's keys, for a run that signs something. Looking goes without.
+// readKeys reads the cluster's private keys for a run that may issue certificates. Planning does not need them.
 func readKeys(ctx context.Context, hosts *fleet.Fleet, found assess.Result) error {
 	b := found.State.Access.Bundle
 	if found.State.CAHolder == "" || b.HasKeys() || !found.Scope.Changes() {

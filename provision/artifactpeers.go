@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// artifactPeers is how the plan's releases spread among hosts, nil when each comes from the
-// origin.
+// artifactPeers sets up the distribution of the plan's releases from host to host. It returns nil if each host gets
+// them from the origin.
 func artifactPeers(of *inventory.Cluster, p plan.Plan, byID map[plan.ID]resource.Resource, sink report.Sink, now func() time.Time) *fanout.Peers {
 	if !of.Artifacts.FanOut {
 		return nil

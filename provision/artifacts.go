@@ -13,25 +13,25 @@ import (
 	"github.com/droverctl/drover/provision/internal/calico"
 )
 
-// LockOptions are what is not usual about writing a lock file.
+// LockOptions configure LockArtifacts.
 type LockOptions struct {
-	Replace       bool   // digests of releases that are others now are replaced
-	ReplaceImages bool   // those of images are
-	NoImages      bool   // images go by their tags, and the lock forgets the digests that it has
+	Replace       bool   // replace the digests of releases that have changed
+	ReplaceImages bool   // replace the digests of images that have changed
+	NoImages      bool   // use images by tag, and drop their digests
 	Cache         string // as in Options
 }
 
-// LockArtifacts fetches every release of the inventory once and adds what their digests are
-// to the lock file, and those of the images that the cluster's pods have. A digest that is
-// there is replaced only when that is wanted. Releases are locked also when images cannot be.
-func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, told func(component, version, digest string, published bool)) error {
+// LockArtifacts downloads every release of the inventory and adds its digest to the lock file, along with the digests
+// of the cluster's images. Existing digests are replaced only on request. Releases are locked even if images cannot
+// be.
+func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, onLocked func(component, version, digest string, published bool)) error {
 	have, err := artifact.ReadLock(c.Artifacts.Lock)
 	if err != nil {
 		return err
 	}
 	from := fetcher(c, o.Cache)
 	lock, err := have.Extend(ctx, from, artifact.All(c), o.Replace, func(r artifact.Release, digest string, published bool) {
-		told(r.Component, r.Version, digest, published)
+		onLocked(r.Component, r.Version, digest, published)
 	})
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, tol
 	images := append([]string{artifact.PauseImage(c), artifact.CoreDNSImage(c)}, calico.Images(release)...)
 	lock, unlocked := lock.ExtendImages(ctx, from, images, o.ReplaceImages, func(image, digest string) {
 		name := artifact.Untagged(image)
-		told(name, strings.TrimPrefix(image, name+":"), digest, false)
+		onLocked(name, strings.TrimPrefix(image, name+":"), digest, false)
 	})
 	if err := lock.Write(c.Artifacts.Lock); err != nil {
 		return err
@@ -65,7 +65,7 @@ func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, tol
 	return nil
 }
 
-// fetcher fetches from here.
+// fetcher returns a fetcher that downloads to this machine.
 func fetcher(c *inventory.Cluster, cache string) artifact.Fetcher {
 	dialer := net.Dialer{Timeout: 10 * time.Second}
 	return artifact.Fetcher{Cluster: c, Cache: cache, Client: &http.Client{

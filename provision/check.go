@@ -10,32 +10,29 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// CheckReport is whether a cluster is as its inventory says.
+// CheckReport says whether a cluster matches its inventory.
 type CheckReport struct {
 	Cluster string
-	// Plan is what differs: its pending changes.
+	// Plan has the differences as its pending changes.
 	Plan plan.Plan
-	// Away are hosts that could not be looked at, and why.
+	// Away has the error of each host that could not be probed.
 	Away map[string]error
-	// Unseen is what could not be told of the cluster. It may be as wanted or not.
+	// Unseen lists the parts of the cluster that could not be observed.
 	Unseen []string
-	// Waiting is what waits for another command than apply: an upgrade.
+	// Waiting lists pending upgrades, which apply does not install.
 	Waiting []string
-	// Run is a live run that holds the fleet's lock, so that what was seen is about to be
-	// another; nil when there is none. Same says that it makes the hosts as this
-	// inventory says.
+	// Run is a live run that holds the fleet lock, or nil. Same means that it uses the same inventory.
 	Run  *LockEntry
 	Same bool
 }
 
-// InSync reports whether everything was seen, and is as wanted.
+// InSync reports whether everything was observed and matches the inventory.
 func (r CheckReport) InSync() bool {
 	return len(r.Away) == 0 && len(r.Unseen) == 0 && len(r.Plan.Pending()) == 0
 }
 
-// Check looks at every host, in one round trip each, and compares what is there with
-// the inventory. It writes nothing, here or there. Who holds the fleet's lock is asked
-// only where something differs, and where the look came upon somebody.
+// Check probes every host in one round trip and compares the result with the inventory. It writes nothing. It reads
+// the fleet lock again only if something differs or the probes found it held.
 func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, error) {
 	r := CheckReport{Cluster: c.Name}
 	o.noDetails = true
@@ -45,7 +42,7 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 	if p != nil {
 		r.Plan, r.Away, r.Unseen, r.Waiting = p.Plan, maps.Clone(p.Unreachable), p.Unseen, p.Waiting
 	}
-	if ctx.Err() != nil { // what was seen then may be half of it
+	if ctx.Err() != nil { // the observation may be incomplete
 		return r, orCause(ctx, err)
 	}
 	switch {
@@ -60,7 +57,7 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 	if ctx.Err() != nil {
 		return r, orCause(ctx, err)
 	}
-	if err != nil && r.Run != nil { // half-way is no state to judge
+	if err != nil && r.Run != nil { // the other run's unfinished changes may have caused the error
 		err = nil
 		if !r.Same {
 			err = &LockBusyError{Entry: *r.Run}
@@ -69,7 +66,7 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 	return r, err
 }
 
-// orCause is an error, or why ctx ended.
+// orCause returns err, or else why ctx was canceled.
 func orCause(ctx context.Context, err error) error {
 	if err != nil {
 		return err
@@ -77,7 +74,7 @@ func orCause(ctx context.Context, err error) error {
 	return context.Cause(ctx)
 }
 
-// noteHolder notes who holds the lock, if that run is alive.
+// noteHolder records the run that holds the lock, if it is alive.
 func (r *CheckReport) noteHolder(s lock.State, c *inventory.Cluster) {
 	if !s.Held || s.Entry.Dead() {
 		return

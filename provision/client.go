@@ -10,18 +10,16 @@ import (
 	"github.com/droverctl/drover/provision/internal/observed"
 )
 
-// Options are what a run is told besides the inventory. The zero value is usable.
+// Options configure a client. The zero value is usable.
 type Options struct {
 	fleet.Options
-	// PerHost is how many changes run on one host at once; 0 is 4.
+	// PerHost is how many changes run on one host at once. 0 means 4.
 	PerHost int
-	// Verify is whether every installed file is digested, to tell whether it is what was
-	// installed; else its size, times and inode tell.
+	// Verify checks installed files by their digest instead of their size, times and inode.
 	Verify bool
-	// Grace is how long what is under way may take to end when the run is stopped;
-	// 0 is 30 s.
+	// Grace is how long running changes may take to finish after the run is stopped. 0 means 30 s.
 	Grace time.Duration
-	// Cache is a directory for what is fetched again and again; "" is none.
+	// Cache is a directory for downloads. "" disables it.
 	Cache string
 
 	noDetails bool // plans get no details, which may take a second command on a host

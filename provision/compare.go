@@ -16,7 +16,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// compare compares what is wanted with what is there. It changes nothing.
+// compare returns the changes that lead from the observed to the wanted state, and warnings about resources that
+// could not be observed.
 func compare(ctx context.Context, found assess.Result, wanted resource.Set) (_ plan.Plan, unseen []string, _ error) {
 	have, unseen, err := states(ctx, found, wanted)
 	if err != nil {
@@ -28,13 +29,11 @@ func compare(ctx context.Context, found assess.Result, wanted resource.Set) (_ p
 	return p, unseen, err
 }
 
-// observers is how many things are observed at once; those on hosts cost nothing,
-// those in the API a request or two.
+// observers is how many resources are observed at once. Only API objects need requests.
 const observers = 64
 
-// states tells how each thing is now. An object that cannot be looked at keeps nobody from
-// knowing the others: as where a webhook that is dead answers for some. Of all else an error
-// means that nothing may be touched.
+// states returns the current state of each resource. An API object that cannot be read, for example because of a dead
+// webhook, is only a warning. Any other error is fatal.
 func states(ctx context.Context, found assess.Result, wanted resource.Set) (map[plan.ID]plan.State, []string, error) {
 	seen := resource.Observation{Hosts: found.State.Probes, Cluster: found.State.API.Snapshot}
 	if seen.Cluster == nil && found.State.Access != nil {
@@ -47,7 +46,7 @@ func states(ctx context.Context, found assess.Result, wanted resource.Set) (map[
 	for range observers {
 		g.Go(func() error {
 			for {
-				i := len(items) - int(next.Add(1)) // the API's are the last ones: they take the longest
+				i := len(items) - int(next.Add(1)) // backwards: API objects are last and take longest
 				if i < 0 || ctx.Err() != nil {
 					return context.Cause(ctx)
 				}
@@ -56,7 +55,7 @@ func states(ctx context.Context, found assess.Result, wanted resource.Set) (map[
 					continue
 				}
 				states[i], errs[i] = wanted.Resources[i].Observe(ctx, seen)
-				if ctx.Err() != nil { // it may be why
+				if ctx.Err() != nil { // the cancellation may have caused the error
 					return context.Cause(ctx)
 				}
 				if _, object := wanted.Resources[i].(resource.Object); errs[i] != nil && !object {
@@ -78,7 +77,7 @@ func states(ctx context.Context, found assess.Result, wanted resource.Set) (map[
 	return have, unobserved(items, errs), nil
 }
 
-// unobserved warns of what could not be looked at, once for each reason.
+// unobserved returns one warning for each distinct error.
 func unobserved(items []plan.Item, errs []error) (warnings []string) {
 	of := map[string][]string{}
 	for i, err := range errs {

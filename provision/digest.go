@@ -9,23 +9,22 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// digestOf names what an inventory says, the same wherever it is read. Its secrets are
-// not in it, nor are the files of whoever reads it: the way in is not what is wanted.
+// digestOf returns a digest of an inventory that is the same on every machine. It leaves out secrets and local paths.
 func digestOf(c *inventory.Cluster) string {
-	said := *c
-	said.Artifacts.Lock = ""
-	said.SSH, said.PuppetDB = anywhere(c.SSH), inventory.PuppetDB{} // it tells of the way in as well
-	said.BigIPs = slices.Clone(c.BigIPs)
-	for i := range said.BigIPs {
-		said.BigIPs[i].SSH = anywhere(said.BigIPs[i].SSH)
+	portable := *c
+	portable.Artifacts.Lock = ""
+	portable.SSH, portable.PuppetDB = withoutLocalPaths(c.SSH), inventory.PuppetDB{} // PuppetDB settings have local paths too
+	portable.BigIPs = slices.Clone(c.BigIPs)
+	for i := range portable.BigIPs {
+		portable.BigIPs[i].SSH = withoutLocalPaths(portable.BigIPs[i].SSH)
 	}
-	said.KubeMasters, said.KubeNodes = slices.Clone(c.KubeMasters), slices.Clone(c.KubeNodes)
-	for _, hosts := range [][]inventory.Host{said.KubeMasters, said.KubeNodes} {
+	portable.KubeMasters, portable.KubeNodes = slices.Clone(c.KubeMasters), slices.Clone(c.KubeNodes)
+	for _, hosts := range [][]inventory.Host{portable.KubeMasters, portable.KubeNodes} {
 		for i := range hosts {
-			hosts[i].SSH = anywhere(hosts[i].SSH)
+			hosts[i].SSH = withoutLocalPaths(hosts[i].SSH)
 		}
 	}
-	text, err := json.Marshal(&said)
+	text, err := json.Marshal(&portable)
 	if err != nil {
 		return ""
 	}
@@ -33,8 +32,8 @@ func digestOf(c *inventory.Cluster) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// anywhere is how a host is reached, without the files that are on one machine.
-func anywhere(s inventory.SSH) inventory.SSH {
+// withoutLocalPaths returns SSH settings without local paths.
+func withoutLocalPaths(s inventory.SSH) inventory.SSH {
 	s.KnownHosts, s.ConfigFile, s.IdentityFile = "", "", ""
 	return s
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// recheckGates looks again at the conditions that were met before the run: a change
-// somewhere else may have upset them for a while. Only what is well then is done.
+// recheckGates waits again for the gates that were already satisfied before the run, because its changes may have
+// disturbed them. The run succeeds only if they recover.
 func recheckGates(ctx context.Context, w resource.Env, p *Plan, r report.Report, sink report.Sink, now func() time.Time) report.Report {
 	if len(r.Outcomes) == 0 || len(r.Failed()) > 0 {
 		return r

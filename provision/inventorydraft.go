@@ -11,21 +11,20 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
-// Draft is a first inventory.
+// Draft is a generated first inventory.
 type Draft = draft.Draft
 
-// DraftRequest is what a first inventory is asked for with.
+// DraftRequest is the input of DraftInventory.
 type DraftRequest struct {
 	Cluster string        // its name
-	Hosts   []string      // as ssh would be told to reach them
-	Masters []string      // of the hosts; nil: chosen by their names
-	SSH     inventory.SSH // what is empty is left to ssh_config
+	Hosts   []string      // SSH destinations
+	Masters []string      // a subset of Hosts; nil selects them by name
+	SSH     inventory.SSH // empty fields come from ssh_config
 }
 
-// DraftInventory asks hosts that no inventory names yet what they are, and writes an
-// inventory of them. It only looks, and needs no root there. unreachable are the hosts that could
-// not be asked, and why; if there are any, there is no draft: it would name networks that
-// such a host may use, and a list of masters that may be short of one.
+// DraftInventory gathers facts from hosts and generates an inventory of them. It changes nothing and needs no root.
+// If any host is unreachable there is no draft, because it could miss a master or choose a network that the host
+// uses.
 func DraftInventory(ctx context.Context, r DraftRequest, o Options) (d Draft, unreachable map[string]error, err error) {
 	s := observed.ReadOnly(&inventory.Cluster{SSH: r.SSH}, o.Options)
 	defer s.Fleet.Close()

@@ -11,32 +11,32 @@ import (
 	"github.com/droverctl/drover/provision/internal/puppetdb"
 )
 
-// importLimit bounds an import: PuppetDB tells of a thousand hosts in a second or two.
+// importLimit is the timeout of an import. PuppetDB returns a thousand hosts in a second or two.
 const importLimit = 2 * time.Minute
 
-// Import is what PuppetDB's hosts make of the rows of an inventory.
+// Import is the result of turning PuppetDB's hosts into inventory rows.
 type Import = intake.Result
 
-// ImportChange is what becomes of a row, ImportNote what is to be known of a host.
+// ImportChange is a change to a row, and ImportNote a remark about a host.
 type (
 	ImportChange = intake.Change
 	ImportNote   = intake.Note
 )
 
-// What becomes of a row.
+// The kinds of ImportChange.
 const (
 	ImportAdd    = intake.Add
 	ImportUpdate = intake.Update
 	ImportDrop   = intake.Drop
 )
 
-// ImportSettled reports whether a note asks nothing of anybody.
+// ImportSettled reports whether a note needs no action.
 func ImportSettled(n ImportNote) bool {
 	return n.Kind == intake.ByHand || n.Kind == intake.Ignored || n.Kind == intake.OtherRole && n.Host == ""
 }
 
-// ImportPuppetDB asks PuppetDB for a cluster's hosts and makes rows of them. byHand is
-// the inventory without the rows made before, which are made. It only reads.
+// ImportPuppetDB queries PuppetDB for a cluster's hosts and turns them into rows. byHand is the hand-written part of
+// the inventory, and made are the rows of earlier imports. It writes nothing.
 func ImportPuppetDB(ctx context.Context, settings inventory.PuppetDB, byHand *inventory.Cluster, made []inventory.Host) (Import, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, importLimit, fmt.Errorf("no end within %s: %w", importLimit, context.DeadlineExceeded))
 	defer cancel()

@@ -64,14 +64,13 @@ func Kubeconfig(ctx context.Context, c *inventory.Cluster, o Options) ([]byte, e
 	}.File()
 }
 
-// othersLimit is how long the other masters have to answer after one that holds the
-// cluster's keys did. A healthy master answers within it, so that each run names the same
-// server.
+// othersLimit is how long the other masters have to answer once one with the cluster's keys has. Healthy masters
+// answer within it, so each run picks the same server.
 const othersLimit = 2 * time.Second
 
-// probeMasters connects to the masters and finds one that holds the cluster's keys.
+// probeMasters probes the masters, and returns their answers and the errors of the unreachable ones.
 func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snapshot, map[string]error) {
-	known := make(chan struct{}) // what to look at is known from the start
+	known := make(chan struct{}) // the probes have nothing to wait for
 	close(known)
 	probing, enough := context.WithCancel(ctx)
 	defer enough()
@@ -93,7 +92,7 @@ func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snap
 	return seen, unreachable
 }
 
-// findCAHolder finds, by what was seen of the masters, one that holds the keys.
+// findCAHolder returns a probed master that holds the cluster's keys.
 func findCAHolder(ctx context.Context, c *inventory.Cluster, seen map[string]facts.Snapshot, unreachable map[string]error) (holder string, err error) {
 	var tried, silent []string
 	for _, m := range c.KubeMasters {
@@ -122,8 +121,7 @@ func findCAHolder(ctx context.Context, c *inventory.Cluster, seen map[string]fac
 	return found.CAHolder, nil
 }
 
-// readyMaster is the first master whose API server is ready, or else, with a warning, the first
-// that was reached.
+// readyMaster returns the first master whose API server is ready, or else warns and returns the first reachable one.
 func readyMaster(ctx context.Context, api *cluster.Client, masters []inventory.Host, unreachable map[string]error, warn func(string)) inventory.Host {
 	var reached []inventory.Host
 	var why []error

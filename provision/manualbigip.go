@@ -13,9 +13,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// manualBigIPs tells of the BIG-IPs that somebody else configures. A run about some nodes
-// asks no other: they are taken to be there, which is the side on which nothing is
-// entered that would end a session.
+// manualBigIPs returns the commands to enter on manually configured BIG-IPs. Hosts outside the scope are assumed to
+// have their sessions, so that no command is suggested that would reset one.
 func manualBigIPs(found assess.Result, p plan.Plan, run []report.Outcome) []plan.ByHand {
 	if len(found.Scope.Targets) == 0 {
 		return nil
@@ -38,7 +37,7 @@ func manualBigIPs(found assess.Result, p plan.Plan, run []report.Outcome) []plan
 	return all
 }
 
-// RenderBGP is a BIG-IP's side of the peering as ZebOS configuration.
+// RenderBGP returns a BIG-IP's side of the peering as ZebOS configuration.
 func RenderBGP(c *inventory.Cluster, bigip string, reveal bool) ([]string, error) {
 	var names []string
 	for _, b := range c.BigIPs {

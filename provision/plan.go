@@ -36,11 +36,10 @@ type Plan struct {
 	madeUnder *Lock // the client's lock at the time of the observation, if any
 }
 
-// UnreachedMastersError says that a cluster cannot be begun while masters cannot
-// be asked whether they already are one.
+// UnreachedMastersError means that no cluster is created because unreachable masters may already belong to one.
 type UnreachedMastersError = identity.UnreachedMastersError
 
-// ProbeInterruptedError says that a look was ended before all hosts had answered.
+// ProbeInterruptedError means that the run was stopped before all hosts had answered.
 type ProbeInterruptedError = observed.InterruptedError
 
 // Plan observes the cluster, asks the operation for a proposal, and compares the two. It changes nothing. It fails
@@ -164,11 +163,10 @@ func (p *Plan) Bootstraps() bool {
 	return p.found.State.Phase == identity.New && p.found.Scope.Changes()
 }
 
-// Waves are the nodes to be replaced in the parts in which they can be out of service at once; nil is all of them.
+// Waves groups the nodes to replace by which can be out of service together. nil means all at once.
 func (p *Plan) Waves() [][]string { return p.proposal.Waves }
 
-// StillListed are the nodes that are removed although the inventory names them: the
-// next apply would add them again.
+// StillListed returns the removed machines that the inventory still lists. The next apply would add them again.
 func (p *Plan) StillListed() []string {
 	var names []string
 	for _, n := range p.proposal.Leaving {

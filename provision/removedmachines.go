@@ -13,18 +13,17 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// machinesToRemove are the machines that are to leave the cluster, for the masters to remember.
+// machinesToRemove returns the machines that leave the cluster, for the history.
 func (p *Plan) machinesToRemove() (all []history.Machine) {
 	for _, n := range p.proposal.Leaving {
-		if n.Former == nil { // else the inventory names who comes
+		if n.Former == nil { // a replaced host stays in the inventory
 			all = append(all, history.Machine{Name: n.Name, ID: cmp.Or(p.found.State.MachineID(n.Name), p.found.State.Probes[n.Name].MachineID), Address: n.Address})
 		}
 	}
 	return all
 }
 
-// alreadyReset are the machines to be reset on which an earlier run has left nothing, as a plan has it.
-// Where this one has taken the lock on them, that is to be given back as after a wipe.
+// alreadyReset returns the machines that an earlier run has reset. This run may have left lock files on them.
 func alreadyReset(p plan.Plan) (names []string) {
 	for _, c := range p.Changes {
 		if name := c.ID.Host(); c.ID == removal.ResetID(name) && c.Action == plan.NoOp {
@@ -34,17 +33,18 @@ func alreadyReset(p plan.Plan) (names []string) {
 	return names
 }
 
-// removedWithoutReset are the machines that are to leave the cluster as they are.
+// removedWithoutReset returns the machines that leave the cluster but keep their kubelet and its credentials. The
+// history records them, so that drover can warn when another machine gets the same name.
 func (p *Plan) removedWithoutReset() (all []history.Machine) {
 	for _, n := range p.proposal.Leaving {
-		if !n.Reached && !n.Ended { // else the run before has told
+		if !n.Reached && !n.Ended { // an earlier run has recorded those that it removed
 			all = append(all, history.Machine{Name: n.Name, ID: p.found.State.MachineID(n.Name)})
 		}
 	}
 	return all
 }
 
-// removedMachines are those that have, and those that were reset.
+// removedMachines returns the machines that the run removed without a reset, and those that it reset.
 func (p *Plan) removedMachines(r report.Report, resetHosts []string) []history.Machine {
 	done := doneIDs(r)
 	all := slices.DeleteFunc(p.removedWithoutReset(), func(m history.Machine) bool {

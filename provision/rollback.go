@@ -10,22 +10,22 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// rollbackTimeout bounds the look at nodes when a run is over.
+// rollbackTimeout limits all rollbacks of a run.
 const rollbackTimeout = 10 * time.Second
 
-// rollBack lets nodes serve again that the run has not taken out of service, if that was
-// asked for, and tells how each is left.
+// rollBack handles the nodes that the run failed to drain or remove: it uncordons them if the operator asked for
+// that, and describes the state of each. One stuck node can leave several others cordoned.
 func rollBack(ctx context.Context, p *Plan, r report.Report) []string {
 	done, untouched := map[plan.ID]bool{}, map[plan.ID]bool{}
 	for _, c := range p.Changes {
-		done[c.ID] = c.Action == plan.NoOp // what was so before is done, too
+		done[c.ID] = c.Action == plan.NoOp // done before the run
 	}
 	for _, o := range r.Outcomes {
 		done[o.Change.ID] = o.Kind == report.Done
 		untouched[o.Change.ID] = o.Kind == report.Skipped || o.Kind == report.Left
 	}
 	left := slices.DeleteFunc(slices.Clone(p.proposal.Goals), func(l removal.Leaving) bool { return done[l.Done] })
-	// Also of a run that was stopped, and however its lock fares: it may look.
+	// This also runs after a stop. Without the lock it can still read the nodes.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
 	var states []string

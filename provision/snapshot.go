@@ -8,12 +8,12 @@ import (
 	"github.com/droverctl/drover/provision/internal/snapshot"
 )
 
-// Snapshot is a snapshot of etcd that was taken and verified.
+// Snapshot is a verified etcd snapshot.
 type Snapshot struct {
 	SchemaVersion int `json:"schema_version"`
 	snapshot.Taken
-	Copy string `json:"copy,omitempty"` // the file here that it was copied to
-	// Away are masters that could not be reached, and why.
+	Copy string `json:"copy,omitempty"` // path of the local copy
+	// Away has the error of each unreachable master.
 	Away map[string]error `json:"-"`
 }
 
@@ -27,7 +27,7 @@ func (l *Lock) Snapshot(s LockState, to string) (Snapshot, error) {
 	return out, err
 }
 
-// takeSnapshot asks one master after the other, until one has done it.
+// takeSnapshot tries the masters in order until one succeeds.
 func (l *Lock) takeSnapshot(ctx context.Context, unreachable map[string]error, to string) (Snapshot, error) {
 	out := Snapshot{SchemaVersion: 1, Away: unreachable}
 	var errs []error

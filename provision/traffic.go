@@ -1,12 +1,12 @@
 package provision
 
-// Traffic is what a run has taken of the network between here and the hosts.
+// Traffic is the network usage between this machine and the hosts.
 type Traffic struct {
 	Sent, Received int64 // bytes on the SSH connections' TCP streams
-	Commands       int64 // that hosts were asked to run
+	Commands       int64 // commands run on hosts
 }
 
-// Traffic is what the session has cost so far, over all its connections.
+// Traffic returns the total of all connections so far.
 func (c *Client) Traffic() Traffic {
 	sum := c.fleet.Stats()
 	return Traffic{sum.Sent, sum.Received, sum.Execs}

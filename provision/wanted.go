@@ -61,7 +61,7 @@ func (w *rendering) final(ctx context.Context, found assess.Result) (desired.Ren
 	return w.renderer(ctx, found.Unreachable)
 }
 
-// assumed is what is wanted of the hosts as far as that is known before they are probed: it says where to look.
+// assumed renders the resources as far as they are known before the probes.
 func (w *rendering) assumed(ctx context.Context) (resource.Set, error) {
 	r, err := w.renderer(ctx, nil)
 	if err != nil {
@@ -70,26 +70,25 @@ func (w *rendering) assumed(ctx context.Context) (resource.Set, error) {
 	if len(w.Scope.Targets) > 0 {
 		return r.All()
 	}
-	lists, probed := r.Inputs, w.Scope.Names() // machines leave: the others list them
+	lists, probed := r.Inputs, w.Scope.Names() // a removal changes only the load balancers and peerings
 	lists.Away = func(name string) bool { return !probed[name] }
 	rs, err := desired.Balancers(lists)
 	return resource.Set{}.With(rs...).With(desired.Peerings(r.Inputs)...), err
 }
 
-// assumedOfHosts is what the inventory asks of hosts, without releases.
+// assumedOfHosts renders the hosts' resources without releases.
 func (w *rendering) assumedOfHosts() resource.Set {
-	rs, _ := desired.Hosts(w.inputs(nil)) // what cannot be rendered is told when all is
+	rs, _ := desired.Hosts(w.inputs(nil)) // the full rendering reports errors
 	return resource.Set{}.With(rs...)
 }
 
-// renderer renders what the inventory asks of the targets, and of the cluster. away is nil before the hosts
-// were probed.
+// renderer returns a renderer for the targets and the cluster. away is nil before the probes.
 func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desired.Renderer, err error) {
 	r.Inputs = w.inputs(away)
 	if w.Scope.Partial(w.Cluster) {
 		r.Only = func(name string) bool { return w.Scope.Targets[name] }
 		r.Away = func(name string) bool {
-			_, known := w.Cluster.Host(name) // else it is a BIG-IP, or the cluster
+			_, known := w.Cluster.Host(name) // not a BIG-IP or the cluster
 			return away[name] != nil || known && !w.Scope.Targets[name]
 		}
 	}
@@ -98,27 +97,27 @@ func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desi
 		return r, nil
 	}
 	r.Lock, r.CalicoManifest, err = w.artifacts(ctx)
-	if away != nil && w.isAsAssumed() && r.Lock.Check(artifact.All(w.Cluster)) == nil { // else hosts tell the digests
+	if away != nil && w.isAsAssumed() && r.Lock.Check(artifact.All(w.Cluster)) == nil { // otherwise digests come from the hosts
 		r.Before = &w.wanted
 	}
 	return r, err
 }
 
-// isAsAssumed reports whether nothing was observed that changes what was wanted before. Of an upgrade that is never
-// so: its units can go back, also where an interrupted one has switched every program already.
+// isAsAssumed reports whether the first rendering is still valid. It never is for an upgrade, whose units need their
+// rollback even if an interrupted run has already switched every program.
 func (w *rendering) isAsAssumed() bool {
 	return !w.Scope.Upgrades && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Nobody() &&
 		!w.Scope.Partial(w.Cluster) && !w.Cluster.Capacity.Reserves() && !versions.Mixed(w.Cluster, w.State.Probes)
 }
 
-// inputs are what everything wanted is computed from.
+// inputs returns the inputs of package desired.
 func (w *rendering) inputs(away map[string]error) desired.Inputs {
 	in := desired.Inputs{
 		Cluster: w.Scope.Remaining(w.Cluster), Bundle: w.bundle, Kept: w.Kept, Joining: w.Joining, StaleLearners: w.StaleLearners, Now: w.client.options.Now,
 		NewCluster: func() bool { return w.State.Phase != identity.Existing },
 		Away:       func(name string) bool { return away[name] != nil }, Rendered: &w.rendered, Verify: w.client.options.Verify, Run: w.client.runID,
 	}
-	if away != nil { // hosts were looked at
+	if away != nil { // after the probes
 		in.Machine = func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory }
 		in.Installed, in.Upgrade = w.installed, w.Scope.Upgrades
 		in.Interrupted = func(name string) bool { return versions.Interrupted(w.Cluster, w.State.Probes[name]) }
@@ -134,8 +133,7 @@ func (w *rendering) installed(name, program string) (version, digest string) {
 	return "", ""
 }
 
-// artifacts are the digests that are locked and the one release file that is
-// needed here: Calico's manifest.
+// artifacts returns the locked digests, and Calico's manifest, which is the only release needed for rendering.
 func (w *rendering) artifacts(ctx context.Context) (artifact.Lock, []byte, error) {
 	lock, err := artifact.ReadLock(w.Cluster.Artifacts.Lock)
 	if err != nil {
@@ -160,8 +158,8 @@ func (w *rendering) artifacts(ctx context.Context) (artifact.Lock, []byte, error
 	return lock, manifest, err
 }
 
-// installs returns the releases that hosts may have to install. A program that all hosts have in the version that
-// they keep needs no digest in the lock file: an upgrade may wait, and the file have the newer versions only.
+// installs returns the releases that hosts may have to install. A program that all hosts already have needs no
+// digest: while an upgrade is pending, the lock file may list only the new versions.
 func (w *rendering) installs() []artifact.Release {
 	masters := artifact.MasterReleases(w.Cluster)
 	return slices.DeleteFunc(artifact.All(w.Cluster), func(r artifact.Release) bool {
@@ -176,8 +174,7 @@ func (w *rendering) installs() []artifact.Release {
 	})
 }
 
-// locked is what is locked, without a digest when that is not all that there must be: who
-// only takes nodes away needs none of it.
+// locked returns the lock file, or an empty one if it is incomplete. Removing nodes needs no digests.
 func (w *rendering) locked() artifact.Lock {
 	lock, err := artifact.ReadLock(w.Cluster.Artifacts.Lock)
 	if err == nil {
@@ -189,7 +186,7 @@ func (w *rendering) locked() artifact.Lock {
 	return lock
 }
 
-// resets are what drover may have made on the hosts that are reset.
+// resets returns what drover may have installed on the hosts to reset.
 func (w *rendering) resets() ([]reset.Host, error) {
 	if len(w.Scope.Reset) == 0 {
 		return nil, nil

@@ -8,42 +8,40 @@ import (
 	"github.com/droverctl/drover/provision/internal/capacity"
 )
 
-// CapacityCheck is one judgement of whether the cluster can hold what it must.
+// CapacityCheck is the result of one capacity check.
 type CapacityCheck = capacity.Check
 
-// CapacityWaived is why and until when a check's outcome is borne.
+// CapacityWaived is the reason and expiry date of a waiver.
 type CapacityWaived = capacity.Waived
 
 // CapacityStatus is the outcome of a check, or of all of them.
 type CapacityStatus = capacity.Status
 
-// FAIL keeps a cluster from being made or changed, WARN does not.
+// FAIL prevents creating or changing a cluster. WARN does not.
 const (
 	CapacityPass = capacity.Pass
 	CapacityWarn = capacity.Warn
 	CapacityFail = capacity.Fail
 )
 
-// CapacityRule is a check as the reference tells of it.
+// CapacityRule documents a check.
 type CapacityRule = capacity.Rule
 
-// CapacityReference is every check there is.
+// CapacityReference returns the documentation of all checks.
 func CapacityReference() []CapacityRule { return capacity.Reference() }
 
-// Capacity judges what the inventory alone can tell.
+// Capacity runs the checks that need only the inventory.
 func Capacity(c *inventory.Cluster) []CapacityCheck { return capacity.Tier0(c) }
 
-// ValidateCapacity is Capacity with what the inventory waives, and what is wrong with
-// its waivers.
+// ValidateCapacity is Capacity with waivers applied. It also returns problems with the waivers.
 func ValidateCapacity(c *inventory.Cluster, now time.Time) ([]CapacityCheck, diag.Problems) {
 	checks, notes := capacity.Waive(capacity.Tier0(c), c, now, capacity.UpToTier(0))
 	c.Quote(notes)
 	return checks, notes
 }
 
-// CapacityWorst is the worst of the checks' outcomes.
+// CapacityWorst returns the worst outcome of the checks.
 func CapacityWorst(checks []CapacityCheck) CapacityStatus { return capacity.Worst(checks) }
 
-// CapacityProblems are the checks that did not pass, told as an inventory's
-// mistakes are.
+// CapacityProblems converts the checks that did not pass to problems.
 func CapacityProblems(checks []CapacityCheck) diag.Problems { return capacity.Problems(checks) }

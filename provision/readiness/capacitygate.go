@@ -15,9 +15,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// capacity judges the cluster as it will be after the plan, by what its hosts are and what
-// runs there. It finds what must not be, what is worse than before, what is wrong with
-// waivers, and what could not be looked at.
+// capacity checks the cluster as it will be after the plan. It returns failures, warnings that the plan makes worse,
+// problems with waivers, and what could not be observed.
 func (k *planChecker) capacity(ctx context.Context, p plan.Plan) (diag.Problems, error) {
 	if !k.Scope.Changes() || len(p.Pending()) == 0 {
 		return nil, nil
@@ -29,8 +28,7 @@ func (k *planChecker) capacity(ctx context.Context, p plan.Plan) (diag.Problems,
 	return k.capacityOf(ctx, p, seen), nil
 }
 
-// previewCapacity is what of capacity would stop the plan, as far as that can be told
-// without asking a host again.
+// previewCapacity returns the capacity problems that would stop the plan, without surveying hosts.
 func (k *planChecker) previewCapacity(ctx context.Context, p plan.Plan) (diag.Problems, error) {
 	if !k.Scope.Changes() || len(p.Pending()) == 0 {
 		return nil, nil
@@ -38,46 +36,42 @@ func (k *planChecker) previewCapacity(ctx context.Context, p plan.Plan) (diag.Pr
 	return slices.DeleteFunc(k.capacityOf(ctx, p, nil), func(p diag.Problem) bool { return !p.Stops() }), nil
 }
 
-// ofMasters are what capacity says of the masters themselves: who removes some has the
-// quorum's numbers, and is warned of what is left.
-var ofMasters = []string{"master-count", "quorum-domain"}
+// masterChecks only warn when masters are removed: the removal checks the quorum itself.
+var masterChecks = []string{"master-count", "quorum-domain"}
 
-// ofRoom are what tells whether pods find room.
-var ofRoom = []string{"workload-pods", "workload-fits", "headroom-cpu", "headroom-memory", "headroom-pods"}
+// roomChecks are the checks of whether pods fit.
+var roomChecks = []string{"workload-pods", "workload-fits", "headroom-cpu", "headroom-memory", "headroom-pods"}
 
-// gating is what a run makes of a cluster, as far as capacity is concerned. What is
-// declared of workloads and BIG-IPs is nothing that it changes: that is judged as it is
-// written, before and after.
-type gating struct {
+// transition is how a run changes the cluster's capacity. Declared workloads and BIG-IPs count the same before and after.
+type transition struct {
 	after *inventory.Cluster
-	// coming are the hosts that are no members yet, reshaped the members whose kubelet is
-	// configured anew.
-	coming, reshaped []string
+	// joining are the hosts that are not members yet. reconfigured are the members whose kubelet configuration changes.
+	joining, reconfigured []string
 }
 
-func (k *planChecker) gating(p plan.Plan) gating {
-	g := gating{after: k.Scope.Remaining(k.Cluster)}
-	g.coming = k.coming(g.after)
-	if k.Scope.Partial(k.Cluster) { // whom the run does not take in is not there after it either
-		stays := func(h inventory.Host) bool { return slices.Contains(g.coming, h.Name) && !k.Scope.Targets[h.Name] }
+func (k *planChecker) transition(p plan.Plan) transition {
+	g := transition{after: k.Scope.Remaining(k.Cluster)}
+	g.joining = k.joining(g.after)
+	if k.Scope.Partial(k.Cluster) { // new hosts outside the scope do not join
+		stays := func(h inventory.Host) bool { return slices.Contains(g.joining, h.Name) && !k.Scope.Targets[h.Name] }
 		g.after = g.after.Without(stays)
 	}
 	for _, c := range p.Pending() {
-		if c.ID.What() == "file:"+manifests.KubeletConfigPath && c.Action != plan.Delete && !slices.Contains(g.coming, c.ID.Host()) {
-			g.reshaped = append(g.reshaped, c.ID.Host())
+		if c.ID.What() == "file:"+manifests.KubeletConfigPath && c.Action != plan.Delete && !slices.Contains(g.joining, c.ID.Host()) {
+			g.reconfigured = append(g.reconfigured, c.ID.Host())
 		}
 	}
 	return g
 }
 
-// addsOnly reports whether a run takes room from nobody: nodes come, and no more.
-func (k *planChecker) addsOnly(g gating) bool {
-	return len(k.Scope.Leaving) == 0 && len(g.reshaped) == 0 && !slices.ContainsFunc(g.coming, k.Scope.Replaces)
+// addsOnly reports whether the run can only add capacity.
+func (k *planChecker) addsOnly(g transition) bool {
+	return len(k.Scope.Leaving) == 0 && len(g.reconfigured) == 0 && !slices.ContainsFunc(g.joining, k.Scope.Replaces)
 }
 
 func (k *planChecker) capacityOf(ctx context.Context, p plan.Plan, surveyed map[string]Facts) diag.Problems {
-	g := k.gating(p)
-	if k.State.Phase != identity.Existing || len(g.coming) == 0 && len(g.reshaped) == 0 && len(k.Scope.Leaving) == 0 {
+	g := k.transition(p)
+	if k.State.Phase != identity.Existing || len(g.joining) == 0 && len(g.reconfigured) == 0 && len(k.Scope.Leaving) == 0 {
 		return k.gate(g, surveyed, nil)
 	}
 	load, err := k.State.API.Load, k.State.API.LoadErr
@@ -90,17 +84,17 @@ func (k *planChecker) capacityOf(ctx context.Context, p plan.Plan, surveyed map[
 	return k.gate(g, surveyed, &load)
 }
 
-// gate judges by what runs; nil where that is not known.
-func (k *planChecker) gate(g gating, surveyed map[string]Facts, load *kube.Load) diag.Problems {
+// gate compares the checks before and after the run. load is nil if the running pods are unknown.
+func (k *planChecker) gate(g transition, surveyed map[string]Facts, load *kube.Load) diag.Problems {
 	in := k.capacityInputs(g.after, surveyed)
 	exists := k.State.Phase == identity.Existing
 	var former map[string]capacity.HostFacts
 	var warnings []string
 	if load != nil {
-		former, warnings = addRunning(&in, *load, g.coming)
+		former, warnings = addRunning(&in, *load, g.joining)
 	}
 	was := in
-	in.Hosts = withReservations(in.Hosts, g.reshaped, capacity.AsWritten)
+	in.Hosts = withReservations(in.Hosts, g.reconfigured, capacity.AsWritten)
 	checks := slices.Concat(capacity.Tier0(g.after), capacity.Tier1(in))
 	checks, out := capacity.Waive(checks, g.after, k.hosts.Now(), func(string) bool { return false })
 	k.Cluster.Quote(out)
@@ -109,12 +103,12 @@ func (k *planChecker) gate(g gating, surveyed map[string]Facts, load *kube.Load)
 	}
 	var before []CapacityCheck
 	if exists {
-		was.Cluster, was.Hosts = k.before(g, load), withReservations(was.Hosts, g.reshaped, capacity.AsIs)
+		was.Cluster, was.Hosts = k.before(g, load), withReservations(was.Hosts, g.reconfigured, capacity.AsIs)
 		maps.Copy(was.Hosts, former)
 		before = slices.Concat(capacity.Tier0(was.Cluster), capacity.Tier1(was))
 		before = slices.DeleteFunc(before, func(c CapacityCheck) bool {
-			// Another machine is judged by itself, and what kubelets keep back only the cluster knows.
-			return slices.Contains(g.coming, c.Subject) || load == nil && c.ID == "node-allocatable" && slices.Contains(g.reshaped, c.Subject)
+			// A new machine has no earlier result, and current kubelet reservations are known only from the API.
+			return slices.Contains(g.joining, c.Subject) || load == nil && c.ID == "node-allocatable" && slices.Contains(g.reconfigured, c.Subject)
 		})
 	}
 	worse := capacity.Worsened(before, checks)
@@ -136,7 +130,7 @@ func (k *planChecker) gate(g gating, surveyed map[string]Facts, load *kube.Load)
 	return out
 }
 
-// withReservations are facts by which the room of some hosts is told in another way.
+// withReservations returns a copy of hosts in which the named ones compute their reservations as by says.
 func withReservations(hosts map[string]capacity.HostFacts, names []string, by capacity.Reckoning) map[string]capacity.HostFacts {
 	hosts = maps.Clone(hosts)
 	for _, name := range names {
@@ -148,25 +142,24 @@ func withReservations(hosts map[string]capacity.HostFacts, names []string, by ca
 	return hosts
 }
 
-// tolerates reports whether a run is begun although a check FAILs after it: who removes
-// nodes may have said so; who only adds some makes no pod's room less; and of a host that
-// is a member already a disk may fill at any time, which is no reason to leave all others
-// alone. What the run itself has its kubelet keep back is one.
-func (k *planChecker) tolerates(c CapacityCheck, g gating) bool {
-	if c.ID == "node-allocatable" && slices.Contains(g.reshaped, c.Subject) {
+// tolerates reports whether the run may proceed although a check fails afterwards: the operator has allowed it for a
+// removal; the run only adds nodes; or the check concerns an existing member, whose full disk must not block all
+// other hosts. A kubelet reservation that the run itself sets is never tolerated.
+func (k *planChecker) tolerates(c CapacityCheck, g transition) bool {
+	if c.ID == "node-allocatable" && slices.Contains(g.reconfigured, c.Subject) {
 		return false
 	}
-	if len(k.Scope.Leaving) > 0 && (k.Scope.WithoutRoom || slices.Contains(ofMasters, c.ID)) {
+	if len(k.Scope.Leaving) > 0 && (k.Scope.WithoutRoom || slices.Contains(masterChecks, c.ID)) {
 		return true
 	}
 	if k.State.Phase != identity.Existing {
 		return false
 	}
 	_, ofHost := k.Cluster.Host(c.Subject)
-	return k.addsOnly(g) && slices.Contains(ofRoom, c.ID) || ofHost && !slices.Contains(g.coming, c.Subject)
+	return k.addsOnly(g) && slices.Contains(roomChecks, c.ID) || ofHost && !slices.Contains(g.joining, c.Subject)
 }
 
-// capacityInputs are what is known of hosts without asking any.
+// capacityInputs returns the hosts' facts from the survey, or else from the probes.
 func (k *planChecker) capacityInputs(c *inventory.Cluster, surveyed map[string]Facts) capacity.Inputs {
 	in := capacity.Inputs{Cluster: c, Hosts: map[string]capacity.HostFacts{}}
 	for _, h := range k.Cluster.Hosts() {
@@ -181,19 +174,19 @@ func (k *planChecker) capacityInputs(c *inventory.Cluster, surveyed map[string]F
 	return in
 }
 
-// addRunning adds what runs in the cluster, and what that knows of the hosts that stay;
-// it returns what it knows of machines whose place others take.
-func addRunning(in *capacity.Inputs, load kube.Load, coming []string) (former map[string]capacity.HostFacts, warnings []string) {
+// addRunning adds the running pods and the Nodes of hosts that stay. It returns the facts of the machines that are
+// replaced.
+func addRunning(in *capacity.Inputs, load kube.Load, joining []string) (former map[string]capacity.HostFacts, warnings []string) {
 	own := map[string]capacity.HostFacts{}
-	for _, name := range coming { // of a name that another machine had, the cluster knows that one
+	for _, name := range joining { // a Node of this name describes the previous machine
 		if f, ok := in.Hosts[name]; ok {
 			own[name] = f
 			delete(in.Hosts, name)
 		}
 	}
-	warnings = running(in, load)
+	warnings = addLoad(in, load)
 	former = map[string]capacity.HostFacts{}
-	for _, name := range coming {
+	for _, name := range joining {
 		if f, ok := in.Hosts[name]; ok {
 			former[name] = f
 			delete(in.Hosts, name)
@@ -205,9 +198,8 @@ func addRunning(in *capacity.Inputs, load kube.Load, coming []string) (former ma
 	return former, warnings
 }
 
-// coming are the hosts that are no members yet: another machine in a member's place is
-// none.
-func (k *planChecker) coming(c *inventory.Cluster) []string {
+// joining returns the hosts that are not members yet, including replacement machines.
+func (k *planChecker) joining(c *inventory.Cluster) []string {
 	var names []string
 	for _, h := range c.Hosts() {
 		if k.Scope.Replaces(h.Name) || !k.isMember(h) {
@@ -227,10 +219,10 @@ func (k *planChecker) isMember(h inventory.Host) bool {
 	return noted
 }
 
-// before is the inventory's part of the cluster as it is.
-func (k *planChecker) before(g gating, load *kube.Load) *inventory.Cluster {
+// before returns the inventory reduced to the cluster as it is before the run.
+func (k *planChecker) before(g transition, load *kube.Load) *inventory.Cluster {
 	c := k.Cluster.Without(func(h inventory.Host) bool {
-		return slices.Contains(g.coming, h.Name) && !k.Scope.Replaces(h.Name)
+		return slices.Contains(g.joining, h.Name) && !k.Scope.Replaces(h.Name)
 	})
 	if load == nil {
 		return c
@@ -238,7 +230,7 @@ func (k *planChecker) before(g gating, load *kube.Load) *inventory.Cluster {
 	pods := load.MaxPods()
 	for _, hosts := range [][]inventory.Host{c.KubeMasters, c.KubeNodes} {
 		for i := range hosts {
-			if n := pods[hosts[i].Name]; n > 0 && slices.Contains(g.reshaped, hosts[i].Name) {
+			if n := pods[hosts[i].Name]; n > 0 && slices.Contains(g.reconfigured, hosts[i].Name) {
 				hosts[i].Kubelet.MaxPods = n
 			}
 		}

@@ -105,7 +105,7 @@ func TestCapacityGateOfWhatRuns(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s, seen := gated(test.nodes, test.members, test.change, test.task)
-			found := s.gate(s.gating(test.plan), seen, test.load)
+			found := s.gate(s.transition(test.plan), seen, test.load)
 			if stops := stopping(found); !slices.Equal(stops, test.stops) {
 				t.Errorf("stops %v, not %v\n%v", stops, test.stops, found)
 			}

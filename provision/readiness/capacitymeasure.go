@@ -12,12 +12,11 @@ import (
 	"github.com/droverctl/drover/provision/internal/measure"
 )
 
-// fsyncWrites is how many writes a disk is measured by.
+// fsyncWrites is the number of writes in a disk measurement.
 const fsyncWrites = 200
 
-// measure measures the hosts that were surveyed: masters one after the other, so that
-// none waits for what is measured on another of one hypervisor; all others at once. What
-// could not be measured is told.
+// measure measures the surveyed hosts and returns warnings about failures. Nodes run in parallel. Masters run one at
+// a time, because they may share a hypervisor.
 func (s surveyor) measure(ctx context.Context, v Survey, live bool) (map[string]capacity.Measured, []string) {
 	out := map[string]capacity.Measured{}
 	var warnings []string
@@ -59,7 +58,7 @@ func (s surveyor) measure(ctx context.Context, v Survey, live bool) (map[string]
 	return out, warnings
 }
 
-// notMeasured tells the checks that there was something to measure.
+// notMeasured records in m that the requested measurements failed.
 func notMeasured(scope measure.Scope, err error, m *capacity.Measured) {
 	if scope.Writes > 0 {
 		m.NoFsync = err.Error()
@@ -69,7 +68,7 @@ func notMeasured(scope measure.Scope, err error, m *capacity.Measured) {
 	}
 }
 
-// figures are a host's figures as capacity judges them, and what there is none of.
+// figures converts a host's measurements into m, and returns warnings about skipped ones.
 func (s surveyor) figures(h inventory.Host, f measure.Figures, m *capacity.Measured) (warnings []string) {
 	m.Fsync, m.Writes, m.NoFsync = measure.Percentile(f.Writes, 99), len(f.Writes), f.Unwritten
 	if f.Live {

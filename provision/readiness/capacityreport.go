@@ -16,7 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// CapacitySummary is what a cluster has and takes, in numbers.
+// CapacitySummary has the totals of a cluster's resources and their use.
 type CapacitySummary = capacity.Summary
 
 // The parts of a summary.
@@ -27,50 +27,48 @@ type (
 	CapacityRoom      = capacity.Room
 )
 
-// CapacityReport is what a cluster can hold, judged up to a tier.
+// CapacityReport is the result of the capacity checks up to a tier.
 type CapacityReport struct {
-	Cluster *inventory.Cluster // as it is supposed to be
+	Cluster *inventory.Cluster // with the what-if assumptions applied
 	Tier    int
-	// Supposed is what is supposed of it, a sentence each.
+	// Supposed describes each what-if assumption.
 	Supposed []string
 	Growth   *CapacityGrowth // nil without kube-nodes
 	Summary  CapacitySummary
 	Checks   []CapacityCheck
-	// Notes are what is wrong with waivers.
+	// Notes are problems with waivers.
 	Notes diag.Problems
-	// Away are the hosts that could not be asked, and why; Warnings what else was not.
+	// Away has the error of each unreachable host. Warnings list other missing data.
 	Away     map[string]error
 	Warnings []string
 }
 
-// CapacityFit is what finds a place.
+// CapacityFit summarizes which pods can be scheduled.
 type CapacityFit = capacity.FitSummary
 
-// CapacityWorkloadFit is what finds a place of one workload.
+// CapacityWorkloadFit is the same for one workload.
 type CapacityWorkloadFit = capacity.WorkloadFit
 
 // CapacityGrowth is how many nodes can be added until something runs out.
 type CapacityGrowth = capacity.Growth
 
-// CapacityLimit is how many nodes a check bears.
+// CapacityLimit is how many nodes one check allows.
 type CapacityLimit = capacity.Limit
 
-// CapacityWhatIf is what is supposed of a cluster before it is judged.
+// CapacityWhatIf holds assumed changes to a cluster.
 type CapacityWhatIf = capacity.WhatIf
 
-// CapacityTask is how far capacity is judged.
+// CapacityTask selects the capacity checks.
 type CapacityTask struct {
-	// Tier 0 asks no host; 1 asks each what it is, and the cluster, where there is one,
-	// what its pods ask for; 2 measures.
+	// Tier 0 uses only the inventory, 1 adds host facts and pod requests, and 2 adds measurements.
 	Tier int
-	// Live has the disks of etcds measured that are in use.
+	// Live also measures disks that a running etcd uses.
 	Live bool
-	// WhatIf is what is supposed of the cluster; it has to be one that is not refused.
+	// WhatIf must have been validated.
 	WhatIf CapacityWhatIf
 }
 
-// ReportCapacity judges an inventory's cluster. It only looks, but for a file that is
-// written, and gone again, where tier 2 measures a disk.
+// ReportCapacity checks the capacity of a cluster. Its only write is a temporary file when tier 2 measures a disk.
 func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, task CapacityTask) CapacityReport {
 	s := surveyor{observed.ReadOnly(c, o)}
 	defer s.Fleet.Close()
@@ -97,16 +95,15 @@ func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, 
 		out.Checks = append(out.Checks, capacity.Tier2(in.Cluster, measured)...)
 	}
 	out.Summary, out.Growth = capacity.Summarize(in, fits), capacity.Grow(in, task.WhatIf.Like)
-	judged := capacity.UpToTier(task.Tier)
+	checked := capacity.UpToTier(task.Tier)
 	out.Checks, out.Notes = capacity.Waive(out.Checks, in.Cluster, s.Now(), func(id string) bool {
-		return judged(id) && len(v.Away) == 0 && task.WhatIf.Nothing()
+		return checked(id) && len(v.Away) == 0 && task.WhatIf.Nothing()
 	})
 	c.Quote(out.Notes)
 	return out
 }
 
-// capacityFacts adds what hosts are and, where there is a cluster, what runs there, and
-// returns what could not be told.
+// capacityFacts adds host facts and, if a cluster exists, its pods. It returns warnings.
 func (s surveyor) capacityFacts(ctx context.Context, in *capacity.Inputs, v Survey) []string {
 	in.Hosts, in.Away = map[string]capacity.HostFacts{}, slices.Sorted(maps.Keys(v.Away))
 	for _, f := range v.Facts {
@@ -120,14 +117,14 @@ func (s surveyor) capacityFacts(ctx context.Context, in *capacity.Inputs, v Surv
 	if load == nil {
 		return nil
 	}
-	return running(in, *load)
+	return addLoad(in, *load)
 }
 
 func loadUnknown(err error) string {
 	return fmt.Sprintf("the cluster could not be asked what its pods ask for, so only what the inventory declares is counted: %v", err)
 }
 
-// loadOf is what runs in the cluster that masters are members of; nil when none is.
+// loadOf reads the pods and Nodes of the cluster. It returns nil if no master is a member of one.
 func (s surveyor) loadOf(ctx context.Context, facts []Facts) (*kube.Load, error) {
 	var last error
 	for _, f := range facts {
@@ -149,8 +146,8 @@ func (s surveyor) loadOf(ctx context.Context, facts []Facts) (*kube.Load, error)
 	return nil, last
 }
 
-// running adds what runs, and what the cluster knows of hosts.
-func running(in *capacity.Inputs, load kube.Load) (warnings []string) {
+// addLoad adds the addLoad pods and the Nodes' resources to in.
+func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 	in.Running = amount(load.Asked())
 	placed, rules := load.Placed(), load.Rules()
 	in.Pods = placed.Workloads
@@ -175,7 +172,7 @@ func running(in *capacity.Inputs, load kube.Load) (warnings []string) {
 		}
 		f.Huge = r.Huge
 		f.Allocatable = amount(r.Allocatable)
-		if f.CPUs == 0 { // nobody asked the host
+		if f.CPUs == 0 { // the host was not probed
 			f.CPUs, f.Memory = int(r.Capacity.CPU/1000), r.Capacity.Memory
 		}
 		f.Node = &capacity.LiveNode{Labels: rules[name].Labels, Taints: rules[name].Taints, Cordoned: rules[name].Cordoned, Taken: placed.Fixed[name]}
@@ -191,7 +188,7 @@ func amount(a kube.Amount) *capacity.Amount {
 	return &capacity.Amount{CPU: inventory.MilliCPU(a.CPU), Memory: inventory.Bytes(a.Memory)}
 }
 
-// hostFacts is what of a survey capacity is judged by.
+// hostFacts extracts the facts that capacity checks use.
 func hostFacts(h inventory.Host, f Facts) capacity.HostFacts {
 	out := capacity.HostFacts{CPUs: f.CPUs, Memory: f.Memory, Surveyed: true, Swap: f.Swap, Conntrack: f.Conntrack}
 	for _, i := range f.Interfaces {

@@ -38,14 +38,13 @@ type planChecker struct {
 	surveyed map[string]Facts // the hosts that the plan changes; nil until a check needs them
 }
 
-// preflight is what stands in the way on the hosts that a plan would touch, and of
-// the cluster as a whole. A plan that touches no host asks none.
+// preflight checks the hosts that a plan changes, and the cluster as a whole.
 func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems, error) {
 	seen, err := k.surveyTouched(ctx, p)
 	if err != nil {
 		return nil, err
 	}
-	if len(seen) > 0 && k.State.CAHolder != "" { // it will have to tell the keys
+	if len(seen) > 0 && k.State.CAHolder != "" { // Apply will read the keys from it
 		if _, err := k.hosts.Fleet.SecretsReader(ctx, k.State.CAHolder); err != nil {
 			return nil, err
 		}
@@ -64,32 +63,29 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 	return unwaived(preflight.Check(in)), nil
 }
 
-// unwaived are the problems of hosts that are told beside a plan: `drover preflight` tells
-// the others as well.
+// unwaived drops waived problems, which only `drover preflight` shows.
 func unwaived(ps diag.Problems) diag.Problems {
 	return slices.DeleteFunc(ps, func(p diag.Problem) bool { return p.Waived != "" })
 }
 
-// surveyTouched asks the hosts that a plan would touch what they are, once for all who
-// judge them.
+// surveyTouched gathers facts from the hosts that the plan changes, once for all checks.
 func (k *planChecker) surveyTouched(ctx context.Context, p plan.Plan) (map[string]Facts, error) {
 	if k.surveyed != nil {
 		return k.surveyed, nil
 	}
-	seen, away := SurveyHosts(ctx, k.hosts.Source, slices.Sorted(maps.Keys(k.touched(p))))
-	if len(away) > 0 { // they were there a moment ago
-		return nil, errors.Join(slices.Collect(maps.Values(away))...)
+	seen, failed := SurveyHosts(ctx, k.hosts.Source, slices.Sorted(maps.Keys(k.touched(p))))
+	if len(failed) > 0 { // they answered the probes a moment ago
+		return nil, errors.Join(slices.Collect(maps.Values(failed))...)
 	}
 	k.surveyed = seen
 	return seen, nil
 }
 
-// others are the hosts that are not judged: as they were seen, and who was not looked at
-// as the cluster knows it.
-func (k *planChecker) others(judged map[string]Facts) map[string]preflight.Identity {
+// others returns the identities of the hosts that are not checked, from their probes or else from the cluster.
+func (k *planChecker) others(checked map[string]Facts) map[string]preflight.Identity {
 	all := map[string]preflight.Identity{}
 	for _, h := range k.Cluster.Hosts() {
-		if _, asked := judged[h.Name]; asked {
+		if _, asked := checked[h.Name]; asked {
 			continue
 		}
 		all[h.Name] = preflight.Identity{MachineID: k.State.MachineID(h.Name)}
@@ -100,7 +96,7 @@ func (k *planChecker) others(judged map[string]Facts) map[string]preflight.Ident
 	return all
 }
 
-// authorities are the authorities that the run signs with, once there are any.
+// authorities describes the cluster's CAs, if it has any yet.
 func (k *planChecker) authorities() map[string][]pki.Description {
 	held := map[string][]pki.Description{}
 	if k.State.CAHolder == "" {
@@ -112,8 +108,7 @@ func (k *planChecker) authorities() map[string][]pki.Description {
 	return held
 }
 
-// touched are the hosts that a plan does something on: waiting is nothing, and
-// nothing needs to be well on a host that is to go.
+// touched returns the hosts that a plan changes. Waiting is no change, and hosts that are removed need no checks.
 func (k *planChecker) touched(p plan.Plan) map[string]bool {
 	touched := map[string]bool{}
 	for _, c := range p.Pending() {
@@ -122,7 +117,7 @@ func (k *planChecker) touched(p plan.Plan) map[string]bool {
 		}
 	}
 	maps.DeleteFunc(touched, func(name string, _ bool) bool {
-		_, known := k.Cluster.Host(name) // else it is a BIG-IP, or the cluster
+		_, known := k.Cluster.Host(name) // not a BIG-IP or the cluster
 		return !known || k.Scope.Leaves(name)
 	})
 	return touched

@@ -19,34 +19,32 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
-// Facts is what one host is.
+// Facts describes one host: system, network, disks and more.
 type Facts = survey.Facts
 
-// Survey is what the hosts of an inventory are.
+// Survey has the facts of an inventory's hosts.
 type Survey struct {
 	Cluster *inventory.Cluster
 	Facts   []Facts // in the inventory's order
-	// Away are the hosts that could not be asked, and why.
+	// Away has the error of each unreachable host.
 	Away map[string]error
-	At   time.Time // when they were asked
-	// Capacity is what hosts that are in no cluster yet lack; only of a preflight.
+	At   time.Time // when the facts were gathered
+	// Capacity has the checks that new hosts do not pass. Only Preflight sets it.
 	Capacity []CapacityCheck
 }
 
 // surveyor gathers facts and measurements from hosts.
 type surveyor struct{ observed.Source }
 
-// GatherFacts asks every host of the inventory what it is. It only looks, and needs
-// neither a cluster nor anything to install one from.
+// GatherFacts surveys all hosts of an inventory. It changes nothing, and needs neither a cluster nor releases.
 func GatherFacts(ctx context.Context, c *inventory.Cluster, o fleet.Options) Survey {
 	s := surveyor{observed.ReadOnly(c, o)}
 	defer s.Fleet.Close()
 	return s.surveyAll(ctx)
 }
 
-// Preflight is GatherFacts with what stands in the way on the hosts that were
-// asked. Hosts that are in no cluster yet listen on the ports they will need while
-// it looks who reaches them.
+// Preflight surveys all hosts and checks them. Hosts that are not in a cluster yet briefly listen on the ports they
+// will need, to test connectivity.
 func Preflight(ctx context.Context, c *inventory.Cluster, o fleet.Options) (Survey, diag.Problems, error) {
 	s := surveyor{observed.ReadOnly(c, o)}
 	defer s.Fleet.Close()
@@ -63,9 +61,8 @@ func Preflight(ctx context.Context, c *inventory.Cluster, o fleet.Options) (Surv
 	return v, preflight.Check(in), err
 }
 
-// capacityOfNew are the checks of tier 1 that hosts which are in no cluster yet do not pass, and
-// the cluster as a whole where none is in one: what apply tells before it asks. validate makes
-// those of tier 0, and what runs in a cluster is for `drover capacity`.
+// capacityOfNew returns the tier 1 checks that new hosts do not pass, and the cluster-wide ones if all hosts are new.
+// apply reports the same before it asks.
 func capacityOfNew(v Survey) []CapacityCheck {
 	in := capacity.Inputs{Cluster: v.Cluster, Hosts: map[string]capacity.HostFacts{}}
 	members := map[string]bool{}
@@ -80,12 +77,11 @@ func capacityOfNew(v Survey) []CapacityCheck {
 	return slices.DeleteFunc(checks, func(c CapacityCheck) bool {
 		_, ofHost := v.Cluster.Host(c.Subject)
 		return c.Status == CapacityPass || members[c.Subject] || !ofHost && len(members) > 0 ||
-			c.ID == "node-swap" // the preflight tells of swap itself
+			c.ID == "node-swap" // the preflight has its own swap check
 	})
 }
 
-// mayHavePassword are the BIG-IPs whose sessions may have a password that the inventory does not
-// give, as far as that can be told without asking the cluster: where there is one.
+// mayHavePassword returns the BIG-IPs whose sessions may use a password that only an existing cluster knows.
 func mayHavePassword(c *inventory.Cluster, seen []Facts) []string {
 	if !slices.ContainsFunc(seen, func(f Facts) bool { return f.Drover.Member }) {
 		return nil
@@ -102,8 +98,8 @@ func mayHavePassword(c *inventory.Cluster, seen []Facts) []string {
 func (s surveyor) surveyAll(ctx context.Context) Survey {
 	hosts := s.Cluster.Hosts()
 	unreachable := s.Fleet.ConnectAll(ctx, hosts, nil, nil)
-	seen, away := SurveyHosts(ctx, s.Source, inventory.Names(hosts))
-	maps.Copy(unreachable, away)
+	seen, failed := SurveyHosts(ctx, s.Source, inventory.Names(hosts))
+	maps.Copy(unreachable, failed)
 	out := Survey{Cluster: s.Cluster, Facts: []Facts{}, Away: unreachable, At: s.Now()}
 	for _, h := range s.Cluster.Hosts() {
 		if f, ok := seen[h.Name]; ok {
@@ -113,7 +109,7 @@ func (s surveyor) surveyAll(ctx context.Context) Survey {
 	return out
 }
 
-// reachable tries the ports that hosts which are to join will need.
+// reachable tests the ports that joining hosts will need. withPassword names BIG-IPs with a session password.
 func (s surveyor) reachable(ctx context.Context, facts map[string]Facts, unreachable map[string]error, withPassword []string) (preflight.Reach, error) {
 	hosts := map[string]reach.Host{}
 	for _, name := range s.Fleet.Names() {
@@ -130,11 +126,11 @@ func (s surveyor) reachable(ctx context.Context, facts map[string]Facts, unreach
 	return reach.Test(ctx, hosts, s.Fleet.Listen, links)
 }
 
-// SurveyHosts asks hosts that were reached what they are, all at once.
-func SurveyHosts(ctx context.Context, s observed.Source, names []string) (seen map[string]Facts, away map[string]error) {
+// SurveyHosts gathers facts in parallel from those of the named hosts that are connected.
+func SurveyHosts(ctx context.Context, s observed.Source, names []string) (seen map[string]Facts, failed map[string]error) {
 	commands := append(ospackage.Commands(ospackage.Of(s.Cluster)), "systemctl", "apt-get", "dnf")
 	scope := survey.Scope{Commands: commands, Units: preflight.Units(), Names: preflight.Names(s.Cluster), Files: preflight.Files(s.Cluster)}
-	seen, away = map[string]Facts{}, map[string]error{}
+	seen, failed = map[string]Facts{}, map[string]error{}
 	var mu sync.Mutex
 	names = slices.DeleteFunc(names, func(name string) bool { return !s.Fleet.Connected(name) })
 	s.Fleet.Each(names, func(_ int, name string) error {
@@ -142,11 +138,11 @@ func SurveyHosts(ctx context.Context, s observed.Source, names []string) (seen m
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil {
-			away[name] = err
+			failed[name] = err
 		} else {
 			seen[name] = f
 		}
 		return nil
 	})
-	return seen, away
+	return seen, failed
 }

@@ -16,8 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// puppetManaged is what Puppet manages on the hosts that a plan would touch, and drover
-// is about to write there. Hosts without Puppet are not asked.
+// puppetManaged finds what a plan would write although Puppet manages it.
 func (k *planChecker) puppetManaged(ctx context.Context, p plan.Plan) (diag.Problems, error) {
 	touched, programs := k.touched(p), map[string]string{}
 	for name := range touched {
@@ -31,8 +30,8 @@ func (k *planChecker) puppetManaged(ctx context.Context, p plan.Plan) (diag.Prob
 	return unwaived(preflight.CheckPuppet(in)), context.Cause(ctx)
 }
 
-// managed asks the agents of hosts, by their programs, what they manage of what is
-// claimed there. A host without one is left out.
+// managed compares each host's Puppet catalog with drover's claims. programs has the path of each host's agent. Hosts
+// without one are skipped.
 func (s surveyor) managed(ctx context.Context, programs map[string]string, claims map[string]catalog.Claims) map[string]preflight.Puppet {
 	out := map[string]preflight.Puppet{}
 	var mu sync.Mutex
@@ -52,7 +51,7 @@ func (s surveyor) managed(ctx context.Context, programs map[string]string, claim
 	return out
 }
 
-// writes are what a plan writes on hosts.
+// writes returns what a plan writes, by host.
 func (k *planChecker) writes(p plan.Plan) map[string]catalog.Claims {
 	out, pending := map[string]catalog.Claims{}, p.Pending()
 	if len(pending) == 0 {
@@ -108,8 +107,8 @@ func claim(to catalog.Claims, r resource.Resource, c plan.Change) catalog.Claims
 	return to
 }
 
-// managedOnNewHosts is managed of hosts that are in no cluster yet, of all that drover would
-// write there. Those that are have it already, and a plan tells what of it differs.
+// managedOnNewHosts finds conflicts with everything that drover would write on hosts that are not in a cluster yet.
+// Members are checked with each plan instead.
 func (s surveyor) managedOnNewHosts(ctx context.Context, seen map[string]Facts) (map[string]preflight.Puppet, error) {
 	programs := map[string]string{}
 	for name, f := range seen {
@@ -120,7 +119,7 @@ func (s surveyor) managedOnNewHosts(ctx context.Context, seen map[string]Facts) 
 	if len(programs) == 0 {
 		return nil, nil
 	}
-	bundle, err := trust.Generate(s.Now()) // certificates are told by their paths
+	bundle, err := trust.Generate(s.Now()) // only the certificates' paths matter
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +134,7 @@ func (s surveyor) managedOnNewHosts(ctx context.Context, seen map[string]Facts) 
 		item := r.Item()
 		claims[item.ID.Host()] = claim(claims[item.ID.Host()], r, plan.Change{Item: item})
 	}
-	for name, c := range claims { // with a load balancer of its own, and without
+	for name, c := range claims { // Installed returns duplicates: with and without a local load balancer
 		slices.Sort(c.Files)
 		c.Files = slices.Compact(c.Files)
 		slices.Sort(c.Units)

@@ -15,14 +15,13 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 )
 
-// BGPStatus is every session of the cluster, from both ends where both can be
-// read.
+// BGPStatus lists all BGP sessions of the cluster, from both ends where possible.
 type BGPStatus struct {
 	SchemaVersion int            `json:"schema_version"`
 	Cluster       string         `json:"cluster"`
 	BigIPs        []BigIPStatus  `json:"bigips"`
-	Mesh          []MeshStatus   `json:"mesh"`   // the hosts among each other
-	Others        []OtherSession `json:"others"` // with peers the inventory does not name; not judged
+	Mesh          []MeshStatus   `json:"mesh"`   // sessions between hosts
+	Others        []OtherSession `json:"others"` // with peers outside the inventory; not checked
 }
 
 // BigIPStatus is one BIG-IP with its sessions.
@@ -31,14 +30,14 @@ type BigIPStatus struct {
 	Address  netip.Addr       `json:"address"`
 	AS       uint32           `json:"as_number"`
 	Manage   inventory.Manage `json:"manage"`
-	Verified bool             `json:"verified"`      // it was read
-	Why      string           `json:"why,omitempty"` // it was not
+	Verified bool             `json:"verified"`      // the BIG-IP was read
+	Why      string           `json:"why,omitempty"` // why it was not read
 	Sessions []BGPSession     `json:"sessions"`
 	Findings []BGPFinding     `json:"findings"`
 }
 
-// BGPSession is one session between a host and a BIG-IP. An end that could not be
-// read is nil, and Why says so of the host's.
+// BGPSession is a session between a host and a BIG-IP. An end that could not be read is nil. Why is the reason for
+// the host's end.
 type BGPSession struct {
 	Host    string  `json:"host"`
 	AtHost  *BGPEnd `json:"at_host,omitempty"`
@@ -46,9 +45,9 @@ type BGPSession struct {
 	AtBigIP *BGPEnd `json:"at_bigip,omitempty"`
 }
 
-// BGPEnd is a session as one end tells it.
+// BGPEnd is a session as one end reports it.
 type BGPEnd struct {
-	State    string `json:"state"` // RFC 4271's words; "none" where the end does not list it
+	State    string `json:"state"` // as in RFC 4271, or "none" if the session is not listed
 	Since    string `json:"since,omitempty"`
 	Prefixes int    `json:"prefixes"` // received and accepted
 	Reason   string `json:"reason,omitempty"`
@@ -61,29 +60,29 @@ type BGPFinding struct {
 	Text string `json:"text"`
 }
 
-// MeshStatus is one host's sessions with other hosts, in numbers.
+// MeshStatus counts one host's sessions with other hosts.
 type MeshStatus struct {
 	Host string   `json:"host"`
 	Up   int      `json:"up"`
 	Want int      `json:"want"`
 	Down []string `json:"down,omitempty"` // "kube-node-2: Active"
-	Why  string   `json:"why,omitempty"`  // it could not be read
+	Why  string   `json:"why,omitempty"`  // why the host could not be read
 }
 
-// OtherSession is a session with somebody the inventory does not name.
+// OtherSession is a session with a peer outside the inventory.
 type OtherSession struct {
 	Host string `json:"host"`
 	Peer string `json:"peer"`
 	BGPEnd
 }
 
-// Up reports whether the end has its session.
+// Up reports whether the session is established at this end.
 func (e *BGPEnd) Up() bool { return e != nil && e.State == string(bgp.Established) }
 
-// Up reports whether every end that was read has the session, and the host's was.
+// Up reports whether the session is established at the host, and at the BIG-IP if that was read.
 func (s BGPSession) Up() bool { return s.AtHost.Up() && (s.AtBigIP == nil || s.AtBigIP.Up()) }
 
-// Problems are what is not well, one line each.
+// Problems returns one line for each problem.
 func (b BGPStatus) Problems() []string {
 	var out []string
 	for _, f5 := range b.BigIPs {
@@ -92,7 +91,7 @@ func (b BGPStatus) Problems() []string {
 		}
 		for _, s := range f5.Sessions {
 			switch {
-			case s.Why == hostAway: // told once, not for each BIG-IP
+			case s.Why == hostUnreachable: // reported once, not for each BIG-IP
 			case s.AtHost == nil:
 				out = append(out, fmt.Sprintf("%s: its session with %s is not known: %s", s.Host, f5.Name, s.Why))
 			case !s.AtHost.Up():
@@ -111,11 +110,10 @@ func (b BGPStatus) Problems() []string {
 	return out
 }
 
-// BGP looks at every session from both ends. What cannot be looked at is told,
-// not guessed.
+// BGP reads every session from both ends. An end that cannot be read is reported as unknown.
 func (o *Observation) BGP(ctx context.Context) BGPStatus {
 	out := BGPStatus{SchemaVersion: 1, Cluster: o.Cluster.Name, BigIPs: []BigIPStatus{}, Mesh: []MeshStatus{}, Others: []OtherSession{}}
-	nodes := o.askBIRDs(ctx)
+	nodes := o.queryBIRDs(ctx)
 	for _, b := range o.Cluster.BigIPs {
 		out.BigIPs = append(out.BigIPs, o.bigIP(ctx, b, nodes))
 	}
@@ -130,28 +128,28 @@ func (o *Observation) BGP(ctx context.Context) BGPStatus {
 	return out
 }
 
-const hostAway = "the host is away"
+const hostUnreachable = "the host is away"
 
-// birds is what one host's BIRD said.
-type birds struct {
+// birdAnswer is the answer of one host's BIRD.
+type birdAnswer struct {
 	sessions []bgp.Session
-	why      string // it said nothing
+	why      string // why there is none
 }
 
-// askBIRDs asks the BIRD of every host that was reached, all at once.
-func (o *Observation) askBIRDs(ctx context.Context) map[string]birds {
-	out := map[string]birds{}
+// queryBIRDs queries BIRD on all reachable hosts in parallel.
+func (o *Observation) queryBIRDs(ctx context.Context) map[string]birdAnswer {
+	out := map[string]birdAnswer{}
 	var mu sync.Mutex
 	var reached []string
 	for _, h := range o.Cluster.Hosts() {
 		if why := o.Unreachable[h.Name]; why != nil {
-			out[h.Name] = birds{why: hostAway}
+			out[h.Name] = birdAnswer{why: hostUnreachable}
 			continue
 		}
 		reached = append(reached, h.Name)
 	}
 	o.Source.Fleet.Each(reached, func(_ int, name string) error {
-		var b birds
+		var b birdAnswer
 		text, err := facts.BIRD(ctx, o.Source.Fleet.Reader(name))
 		if err == nil {
 			b.sessions, err = bgp.ParseBIRD(text)
@@ -167,8 +165,8 @@ func (o *Observation) askBIRDs(ctx context.Context) map[string]birds {
 	return out
 }
 
-// bigIP is one BIG-IP's sessions, and, where it can be read, what is wrong there.
-func (o *Observation) bigIP(ctx context.Context, b inventory.BigIP, nodes map[string]birds) BigIPStatus {
+// bigIP returns the sessions and findings of one BIG-IP.
+func (o *Observation) bigIP(ctx context.Context, b inventory.BigIP, nodes map[string]birdAnswer) BigIPStatus {
 	out := BigIPStatus{
 		Name: b.Name, Address: b.PeerAddress, AS: b.ASNumber, Manage: b.Manage,
 		Sessions: []BGPSession{}, Findings: []BGPFinding{},
@@ -203,7 +201,7 @@ func (o *Observation) bigIP(ctx context.Context, b inventory.BigIP, nodes map[st
 	return out
 }
 
-// bigIPSessions is what a BIG-IP told when it was looked at, and what is wrong with it.
+// bigIPSessions parses a BIG-IP's probe and checks its sessions and routes.
 func (o *Observation) bigIPSessions(ctx context.Context, b inventory.BigIP) ([]bgp.Session, []bgp.Finding, error) {
 	snap, seen := o.State.Probes[b.Name]
 	if !seen {
@@ -223,7 +221,7 @@ func (o *Observation) bigIPSessions(ctx context.Context, b inventory.BigIP) ([]b
 		peering.Neighbors[i].Blocks = blocks.Announced(n.Name)
 	}
 	findings := bgp.Verify(peering, sessions, routes)
-	if err != nil { // without the blocks only the sessions can be judged
+	if err != nil { // routes cannot be checked without the address blocks
 		findings = slices.DeleteFunc(findings, func(f bgp.Finding) bool { return f.Prefix.IsValid() || f.Kind == bgp.NoBlock })
 		if !errors.Is(err, cluster.ErrNoCluster) {
 			findings = append(findings, bgp.Finding{Kind: "blocks-unknown", Text: "its routes are not judged: which blocks the hosts have is not known: " + err.Error()})
@@ -232,9 +230,9 @@ func (o *Observation) bigIPSessions(ctx context.Context, b inventory.BigIP) ([]b
 	return sessions, findings, nil
 }
 
-// mesh is one host's sessions with the others. In a mesh there is one with each;
-// with route reflectors, those that BIRD has are counted.
-func (o *Observation) mesh(h inventory.Host, nodes map[string]birds) MeshStatus {
+// mesh counts a host's sessions with other hosts. A full mesh expects one with each. With route reflectors, only
+// those that BIRD lists count.
+func (o *Observation) mesh(h inventory.Host, nodes map[string]birdAnswer) MeshStatus {
 	out := MeshStatus{Host: h.Name, Why: nodes[h.Name].why}
 	if out.Why != "" {
 		return out
@@ -257,7 +255,7 @@ func (o *Observation) mesh(h inventory.Host, nodes map[string]birds) MeshStatus 
 	return out
 }
 
-// known reports whether the inventory names whoever has the address.
+// known reports whether an address belongs to a host or BIG-IP of the inventory.
 func (o *Observation) known(peer netip.Addr) bool {
 	_, host := o.Cluster.HostAt(peer)
 	return host || slices.ContainsFunc(o.Cluster.BigIPs, func(b inventory.BigIP) bool { return b.PeerAddress == peer })
@@ -277,7 +275,7 @@ func find(sessions []bgp.Session, peer netip.Addr) *BGPEnd {
 
 func end(s bgp.Session) *BGPEnd {
 	e := &BGPEnd{State: string(s.State), Since: s.Uptime, Prefixes: s.Prefixes, Reason: s.Reason}
-	if s.State == bgp.Connect { // the reason is that of an earlier try
+	if s.State == bgp.Connect { // BIRD's reason is from an earlier attempt
 		e.Reason = fmt.Sprintf("no answer yet on TCP %d", bgp.Port)
 	}
 	return e

@@ -34,8 +34,7 @@ type Observation struct {
 	Compare func(context.Context) (plan.Plan, error)
 }
 
-// Status looks at everything that has a state. It changes nothing, and what it
-// cannot look at it tells as not known.
+// Status reports the health of hosts, etcd, the API and BGP. What cannot be read is reported as unknown.
 func (o *Observation) Status(ctx context.Context) Status {
 	out := Status{
 		SchemaVersion: 1, Cluster: o.Cluster.Name, Standing: cmp.Or(string(o.State.Phase), "unknown"),
@@ -48,7 +47,7 @@ func (o *Observation) Status(ctx context.Context) Status {
 	}
 	var network map[string]string
 	var unreached map[string][]string
-	var asked sync.WaitGroup // meanwhile the hosts are asked
+	var asked sync.WaitGroup // runs in parallel with the queries below
 	if err == nil {
 		asked.Go(func() { network = o.networkTrouble(ctx) })
 	}
@@ -74,7 +73,7 @@ func (o *Observation) Status(ctx context.Context) Status {
 	return out
 }
 
-// diagnoseUnits asks hosts why units are not active: of the first few, as one cause may stop many.
+// diagnoseUnits finds out why units are not active. It checks only the first few, as one cause may stop many.
 func (o *Observation) diagnoseUnits(ctx context.Context, hosts []HostStatus) {
 	const most = 3
 	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
@@ -123,7 +122,7 @@ func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeSta
 	}
 	out.Components = o.components(h.Name)
 	if mayHaveRun := node.Kubelet != "" || err != nil && !errors.Is(err, cluster.ErrNoCluster); mayHaveRun && out.isNew() {
-		for i := range out.Components { // the machine has lost what it had
+		for i := range out.Components { // the machine was wiped, and is not new
 			out.Components[i].Unstarted = false
 		}
 	}
@@ -131,7 +130,7 @@ func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeSta
 	return out
 }
 
-// components are what a host should run, as it runs it.
+// components returns the state of the programs that a host should run.
 func (o *Observation) components(hostname string) []Component {
 	snap := o.State.Probes[hostname]
 	byName := map[string]Component{}
@@ -143,10 +142,10 @@ func (o *Observation) components(hostname string) []Component {
 			}
 			name := strings.TrimSuffix(r.Name, ".service")
 			c := byName[name]
-			unit, told := snap.Units[r.Name]
+			unit, reported := snap.Units[r.Name]
 			c.Name, c.Unit, c.State, c.Unstarted = name, r.Name, unit.Active, r.NeverStarted(snap)
 			switch {
-			case !told:
+			case !reported:
 				c.State = "unknown"
 			case unit.Load == "not-found":
 				c.State = "absent"
@@ -168,9 +167,8 @@ func (o *Observation) components(hostname string) []Component {
 	return out
 }
 
-// certificates are a host's leaves, soonest first. Those the kubelet makes for
-// itself are not among them: it renews them, and they are in one file with their
-// keys, which nobody reads.
+// certificates returns a host's leaf certificates, soonest expiry first. It omits the kubelet's own: the kubelet
+// renews them, and their files contain private keys, which drover does not read.
 func (o *Observation) certificates(hostname string) []Expiry {
 	out := []Expiry{}
 	for _, r := range o.Wanted.Resources {
@@ -234,8 +232,8 @@ func (o *Observation) etcdStatus(ctx context.Context) EtcdStatus {
 	return out
 }
 
-// connectAnyAPIServer is a way to a cluster that exists even where its API did not answer: etcd
-// may, and why the API does not is worth telling.
+// connectAnyAPIServer returns an open client of an existing cluster even if its API did not answer, because etcd
+// still may.
 func (o *Observation) connectAnyAPIServer() (access *cluster.Client, done func()) {
 	if o.State.Phase != identity.Existing || o.State.Access.Exists() {
 		return o.State.Access, func() {}

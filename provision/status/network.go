@@ -17,9 +17,8 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// networkTrouble returns why the calico-node pods of nodes are not ready, by node. It lists them in one
-// request. What the API does not tell is left out, as are nodes whose kubelets are silent: the status of
-// their pods is outdated.
+// networkTrouble returns, by node, why its calico-node pod is not ready. It skips nodes without a kubelet heartbeat,
+// whose pod status is outdated.
 func (o *Observation) networkTrouble(ctx context.Context) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
 	defer cancel()
@@ -42,9 +41,8 @@ func (o *Observation) networkTrouble(ctx context.Context) map[string]string {
 	return out
 }
 
-// unreachedAPIs returns by host the masters of which it does not reach the API server. Only API servers that
-// run are tried, and hosts whose sshd forwards connections. Where an endpoint is given, hosts use that
-// instead, and none is tried.
+// unreachedAPIs returns, by host, the masters whose running API server it cannot connect to. It needs TCP forwarding
+// in sshd. It tests nothing if hosts use an external endpoint.
 func (o *Observation) unreachedAPIs(ctx context.Context) map[string][]string {
 	if o.Cluster.API.Endpoint != "" {
 		return nil
@@ -70,14 +68,14 @@ func (o *Observation) unreachedAPIs(ctx context.Context) map[string][]string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
 	defer cancel()
-	fails, nobody := make([]bool, len(pairs)), netip.MustParseAddrPort("127.0.0.1:1")
+	fails, closedPort := make([]bool, len(pairs)), netip.MustParseAddrPort("127.0.0.1:1")
 	o.Source.Fleet.Each(names, func(i int, name string) error {
 		outcome, err := reach.Ask(ctx, o.Source.Fleet.Reader(name), netip.AddrPortFrom(pairs[i].master.Address, manifests.APIServerPort))
 		if err != nil || outcome == preflight.Connected {
 			return err
 		}
-		// A host whose sshd hangs seems to reach nothing: one that does not refuses this at once.
-		outcome, err = reach.Ask(ctx, o.Source.Fleet.Reader(name), nobody)
+		// A hanging sshd looks like a blocked port. A working one reports a closed local port at once.
+		outcome, err = reach.Ask(ctx, o.Source.Fleet.Reader(name), closedPort)
 		fails[i] = err == nil && outcome == preflight.Refused
 		return err
 	})
@@ -90,8 +88,8 @@ func (o *Observation) unreachedAPIs(ctx context.Context) map[string][]string {
 	return out
 }
 
-// blockingRules tells the firewall rules by which hosts do not reach API servers: those of the first few
-// hosts, as most have the same ones.
+// blockingRules describes firewall rules that block the API port. It checks only the first few hosts, as most have
+// the same rules.
 func (o *Observation) blockingRules(ctx context.Context, unreached map[string][]string) []string {
 	const most = 3
 	hosts := slices.Sorted(maps.Keys(unreached))
@@ -105,7 +103,7 @@ func (o *Observation) blockingRules(ctx context.Context, unreached map[string][]
 	return out
 }
 
-// unreachedProblems tells which hosts do not reach which API servers: those with the same ones together.
+// unreachedProblems returns one line for each group of hosts that cannot reach the same API servers.
 func (s Status) unreachedProblems() []string {
 	var order []string
 	hosts := map[string][]string{}
@@ -122,7 +120,7 @@ func (s Status) unreachedProblems() []string {
 	var out []string
 	for _, masters := range order {
 		out = append(out, fmt.Sprintf("%s: no connection to the API server of %s: a firewall or a missing route blocks TCP %d, there or on the way",
-			listing.Short(hosts[masters], mostCauses), masters, manifests.APIServerPort))
+			listing.Short(hosts[masters], maxCauses), masters, manifests.APIServerPort))
 	}
 	return append(out, s.rules...)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// isBare reports whether a host has nothing of a cluster, as after a reset.
+// isBare reports whether no component is installed on the host, as after a reset.
 func (h HostStatus) isBare() bool {
 	for _, c := range h.Components {
 		if c.Version != "" || c.Unit != "" && c.State != "absent" {
@@ -21,8 +21,7 @@ func (h HostStatus) isBare() bool {
 	return len(h.Components) > 0
 }
 
-// isNew reports whether no apply has started its kubelet yet: it has never run a pod, and what it
-// lacks follows from that.
+// isNew reports whether the host's kubelet was never started, which explains all else that it lacks.
 func (h HostStatus) isNew() bool { return slices.Contains(h.unstarted(), manifests.KubeletUnit) }
 
 func (s Status) newHosts() map[string]bool {
@@ -33,7 +32,7 @@ func (s Status) newHosts() map[string]bool {
 	return out
 }
 
-// unstarted are the units that no apply has started yet.
+// unstarted returns the units that no apply has started yet.
 func (h HostStatus) unstarted() []string {
 	var out []string
 	for _, c := range h.Components {
@@ -44,17 +43,16 @@ func (h HostStatus) unstarted() []string {
 	return out
 }
 
-// networkFails reports whether a host's calico-node is not ready for another reason than a peer that does
-// not answer it.
+// networkFails reports whether a host's calico-node is not ready for a reason other than an unresponsive peer.
 func (s Status) networkFails(h HostStatus) bool {
 	return h.Network != "" && !s.BGP.waitsForPeer(h.Name)
 }
 
-// mostCauses is up to how many differences are named; more are only counted.
-const mostCauses = 5
+// maxCauses is how many differences are listed. More are only counted.
+const maxCauses = 5
 
-// causes are the differences that others may follow from, as a changed file from which a program
-// does not start; none where there are many. What new hosts lack is no cause.
+// causes returns the differences that may cause other problems, such as a changed configuration file, or nil if there
+// are many. It ignores new hosts.
 func (s Status) causes() []Pending {
 	isNew := s.newHosts()
 	var out []Pending
@@ -67,18 +65,17 @@ func (s Status) causes() []Pending {
 			out = append(out, p)
 		}
 	}
-	if len(out) > mostCauses {
+	if len(out) > maxCauses {
 		return nil
 	}
 	return out
 }
 
-// missingNode is a host's problem that has not joined, or was removed.
+// missingNode is the message for a host that has not joined or was removed.
 const missingNode = "%s: the inventory names it, and the cluster has no such node: `drover apply` has it join; " +
 	"if it was removed, delete its block from the inventory"
 
-// findProblems tells what is not well: the causes before what follows from them, and after all that what was
-// never started.
+// findProblems lists all problems: causes first, then their effects, then units that were never started.
 func (s Status) findProblems() []string {
 	var out []string
 	for _, r := range s.Refusals {
@@ -103,7 +100,7 @@ func (s Status) findProblems() []string {
 			add("%s: it is away: %s", h.Name, h.Away)
 			continue
 		}
-		if assess.IsRefused(s.Refusals, h.Name) || h.isBare() && h.Node.Why == NoNode { // what it lacks follows from that
+		if assess.IsRefused(s.Refusals, h.Name) || h.isBare() && h.Node.Why == NoNode { // already reported
 			continue
 		}
 		if h.isBare() && !h.isNew() {
@@ -112,7 +109,7 @@ func (s Status) findProblems() []string {
 		}
 		for _, c := range h.Components {
 			switch {
-			case c.Unstarted: // told below
+			case c.Unstarted: // reported below
 			case !c.Up() && c.Why != "":
 				add("%s: %s is %s; %s", h.Name, c.Unit, c.State, c.Why)
 			case !c.Up():
@@ -141,7 +138,7 @@ func (s Status) findProblems() []string {
 			add("%s", ca.Why)
 		}
 	}
-	if !s.Etcd.OK && s.Etcd.Text != assess.ErrNoKeys.Error() { // told by why there are none
+	if !s.Etcd.OK && s.Etcd.Text != assess.ErrNoKeys.Error() { // a refusal explains missing keys
 		add("etcd: %s", strings.TrimPrefix(s.Etcd.Text, "etcd: "))
 	}
 	if !s.API.OK && s.API.Text != assess.ErrNoKeys.Error() {
@@ -184,25 +181,25 @@ func (s Status) findProblems() []string {
 	return out
 }
 
-// sessions are those between hosts that can have them: that a host has none which is away, empty, new,
-// another machine or without calico-node is told once, not by each of the others.
+// sessions returns the BGP status without hosts that have a more basic problem, so that their peers do not each
+// report it again.
 func (s Status) sessions() BGPStatus {
-	told, isNew := map[string]bool{}, s.newHosts()
+	reported, isNew := map[string]bool{}, s.newHosts()
 	for _, h := range s.Hosts {
-		told[h.Name] = h.Away != "" || h.isBare() || h.isNew() || s.networkFails(h) || assess.IsRefused(s.Refusals, h.Name)
+		reported[h.Name] = h.Away != "" || h.isBare() || h.isNew() || s.networkFails(h) || assess.IsRefused(s.Refusals, h.Name)
 	}
 	b := s.BGP
 	b.BigIPs, b.Mesh = slices.Clone(b.BigIPs), nil
 	for i := range b.BigIPs {
-		b.BigIPs[i].Sessions = slices.DeleteFunc(slices.Clone(b.BigIPs[i].Sessions), func(e BGPSession) bool { return told[e.Host] })
+		b.BigIPs[i].Sessions = slices.DeleteFunc(slices.Clone(b.BigIPs[i].Sessions), func(e BGPSession) bool { return reported[e.Host] })
 		b.BigIPs[i].Findings = slices.DeleteFunc(slices.Clone(b.BigIPs[i].Findings), func(f BGPFinding) bool { return isNew[f.Host] })
 	}
 	for _, m := range s.BGP.Mesh {
 		m.Down = slices.DeleteFunc(slices.Clone(m.Down), func(peer string) bool {
 			name, _, _ := strings.Cut(peer, ": ")
-			return told[name]
+			return reported[name]
 		})
-		if !told[m.Host] {
+		if !reported[m.Host] {
 			b.Mesh = append(b.Mesh, m)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Status is how a cluster is, as data.
+// Status is the health of a cluster.
 type Status struct {
 	SchemaVersion int          `json:"schema_version"`
 	Cluster       string       `json:"cluster"`
@@ -19,14 +19,14 @@ type Status struct {
 	Etcd          EtcdStatus   `json:"etcd"`
 	BGP           BGPStatus    `json:"bgp"`
 	Inventory     Differences  `json:"inventory"`
-	// Refusals are why drover would change nothing, as things are.
+	// Refusals are the reasons why apply would refuse to run.
 	Refusals []Refusal `json:"refusals"`
 	// Strangers are nodes of the cluster that the inventory does not name.
 	Strangers []string `json:"strangers"`
-	// Problems are all that is not well; with none, all is well.
+	// Problems is empty if the cluster is healthy.
 	Problems []string `json:"problems"`
 
-	rules []string // firewall rules by which hosts do not reach API servers, in words
+	rules []string // descriptions of firewall rules that block the API port
 }
 
 // HostStatus is one host.
@@ -37,27 +37,27 @@ type HostStatus struct {
 	Components   []Component    `json:"components"`
 	Certificates []Expiry       `json:"certificates"` // soonest first
 	Node         NodeStatus     `json:"node"`
-	// Network is why its calico-node pod is not ready, which has its BGP sessions.
+	// Network is why the host's calico-node pod, which runs BGP, is not ready.
 	Network string `json:"network,omitempty"`
-	// UnreachedAPIs are the masters of which it does not reach the API server, although that runs.
+	// UnreachedAPIs are the masters whose running API server the host cannot connect to.
 	UnreachedAPIs []string `json:"unreached_apis,omitempty"`
 }
 
 // Component is one program on a host.
 type Component struct {
 	Name    string `json:"name"`
-	Version string `json:"version,omitempty"` // in use; empty for what is not drover's to install
-	Unit    string `json:"unit,omitempty"`    // empty for what others run, as runc
+	Version string `json:"version,omitempty"` // empty if drover does not install it
+	Unit    string `json:"unit,omitempty"`    // empty for programs without a unit, such as runc
 	State   string `json:"state,omitempty"`   // of the unit: "active", "failed", "absent", "unknown", …
-	Why     string `json:"why,omitempty"`     // what the host knows of a unit that is not active
+	Why     string `json:"why,omitempty"`     // why the unit is not active
 	// Unstarted says that no apply has started the unit yet.
 	Unstarted bool `json:"unstarted,omitempty"`
 }
 
-// Up reports whether it runs, as far as it is one that does.
+// Up reports whether the component's unit is active, or it has none.
 func (c Component) Up() bool { return c.Unit == "" || c.State == "active" }
 
-// Expiry is when a certificate ends.
+// Expiry is when a certificate expires.
 type Expiry struct {
 	Name     string    `json:"name"`
 	NotAfter time.Time `json:"not_after"`
@@ -65,26 +65,26 @@ type Expiry struct {
 	Why      string    `json:"why,omitempty"` // what is wrong with it
 }
 
-// NoNode is why the node of a host is not ready that has not joined, or was removed.
+// NoNode is the NodeStatus.Why of a host that has not joined or was removed.
 const NoNode = "has no Node object"
 
 // NodeStatus is a host's Node as the API sees it.
 type NodeStatus struct {
 	Ready    bool   `json:"ready"`
 	Cordoned bool   `json:"cordoned,omitempty"`
-	Why      string `json:"why,omitempty"` // it is not ready, or not known
+	Why      string `json:"why,omitempty"` // why it is not ready
 }
 
-// Health is whether something is well, and in words why not.
+// Health says whether a service is healthy, and if not, why.
 type Health struct {
 	OK   bool   `json:"ok"`
 	Text string `json:"text"`
 }
 
-// EtcdStatus is etcd: how well it is, and its members.
+// EtcdStatus is the health of etcd and its members.
 type EtcdStatus struct {
 	Health
-	Quorum  string       `json:"quorum,omitempty"` // the arithmetic, in words
+	Quorum  string       `json:"quorum,omitempty"` // a description of the vote count
 	Leader  string       `json:"leader,omitempty"`
 	Members []EtcdMember `json:"members"`
 }
@@ -100,10 +100,10 @@ type EtcdMember struct {
 
 // Differences are what a plan would change.
 type Differences struct {
-	Things  int       `json:"things"` // that were compared
+	Things  int       `json:"things"` // number of resources compared
 	Pending []Pending `json:"pending"`
-	Unseen  int       `json:"unseen,omitempty"` // things that could not be looked at
-	Why     string    `json:"why,omitempty"`    // it is not known what differs
+	Unseen  int       `json:"unseen,omitempty"` // number of resources that could not be observed
+	Why     string    `json:"why,omitempty"`    // why the comparison failed
 }
 
 // Pending is one change that a plan would make.

@@ -57,7 +57,7 @@ func TestJudge(t *testing.T) {
 			[]string{"there is no cluster \"prod1\" yet: `drover apply` makes it"}},
 		"a host away": {func(s *Status) {
 			s.Hosts[0] = HostStatus{Name: "n", Away: "timeout", Node: NodeStatus{Ready: true}}
-			s.BGP.BigIPs[0].Sessions[0] = BGPSession{Host: "n", Why: hostAway}
+			s.BGP.BigIPs[0].Sessions[0] = BGPSession{Host: "n", Why: hostUnreachable}
 		}, []string{"n: it is away: timeout"}},
 		"a unit failed":    {func(s *Status) { s.Hosts[0].Components[1].State = "failed" }, []string{"n: drover-haproxy.service is failed"}},
 		"a binary missing": {func(s *Status) { s.Hosts[0].Components[0].Version = "" }, []string{"n: runc is absent"}},
@@ -85,7 +85,7 @@ func TestJudge(t *testing.T) {
 				"inventory: 2 of 9 things differ from it: `drover plan --full` shows them",
 			}},
 		"many differences": {func(s *Status) {
-			s.Inventory = Differences{Things: 9, Pending: slices.Repeat([]Pending{{ID: plan.ID("n/file:/y")}}, mostCauses+1)}
+			s.Inventory = Differences{Things: 9, Pending: slices.Repeat([]Pending{{ID: plan.ID("n/file:/y")}}, maxCauses+1)}
 		},
 			[]string{"inventory: 6 of 9 things differ from it: `drover plan --full` shows them"}},
 		"a host that was reset": {func(s *Status) {

@@ -78,14 +78,15 @@ what "drover node replace NAME" would do, and with --upgrade what "drover upgrad
 	c.Flags().StringVar(&out, "out", "", "save the plan to a `file` as well, for apply")
 	verifyFlag(c, &verify)
 	prune.add(c)
-	prune.showOthers(c)
+	prune.addPlanOnly(c)
 	return c
 }
 
-// fullPlan is the command that shows each change of this call. named are plan's flags that name machines.
+// fullPlan returns the command that prints the full plan of this invocation. named are plan's flags that name
+// machines.
 func (a *app) fullPlan(named string) string { return "drover plan --full" + a.planFlags(named) }
 
-// planFlags are the flags with which plan shows what this call does: those that both have.
+// planFlags returns the flags of this invocation that plan accepts too.
 func (a *app) planFlags(named string) string {
 	text, shows := named, planCommand(a)
 	a.command.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
@@ -148,7 +149,7 @@ nothing that would take a host out of the cluster is done.`,
 			if len(prune.names) > 0 {
 				run.done = "removed"
 			} else {
-				run.yes = run.yes || a.nonInteractive // the inventory says so, and no host leaves
+				run.yes = run.yes || a.nonInteractive // safe to approve: it removes no host
 			}
 			run.saved, run.shows = approved, a.fullPlan(prune.named())
 			r, err := planFromFlags(a, c, run, &prune)
@@ -165,12 +166,12 @@ nothing that would take a host out of the cluster is done.`,
 	return c
 }
 
-// verifyFlag adds --verify to a verb.
+// verifyFlag adds --verify to a command.
 func verifyFlag(c *cobra.Command, verify *bool) {
 	c.Flags().BoolVar(verify, "verify", false, "read every installed file and compare it with its digest, instead of its size and times alone")
 }
 
-// planFromFlags plans, unless what was approved is for another cluster. The session has to be closed.
+// planFromFlags loads the inventory and plans the operation that the flags select. The caller closes the runner.
 func planFromFlags(a *app, c *cobra.Command, run runFlags, prune *pruneFlags) (*runner, error) {
 	cluster, err := a.load()
 	if err == nil {
@@ -212,7 +213,7 @@ there is --no-images.`,
 			}
 			o.Cache = cacheDir()
 			return provision.LockArtifacts(c.Context(), cluster, o, func(component, version, digest string, published bool) {
-				// Standard output is for whoever compares them.
+				// The digests are data, so they go to standard output.
 				line := fmt.Sprintf("%-34s %-8s %s", component, version, digest)
 				if published {
 					line += "  as published"

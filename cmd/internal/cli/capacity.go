@@ -123,7 +123,7 @@ func capacityCode(r readiness.CapacityReport, on failOn) error {
 	case worst == readiness.CapacityFail:
 		return codeError{code: exitCapacity}
 	case len(r.Away) > 0:
-		return awayCode(r.Away)
+		return unreachableExitCode(r.Away)
 	case on == failOnWarn && (worst == readiness.CapacityWarn || len(r.Notes)+len(r.Warnings) > 0):
 		return codeError{code: exitWarnings}
 	}

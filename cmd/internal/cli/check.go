@@ -44,7 +44,7 @@ when something differs, 75 when nothing does yet.`,
 	}
 }
 
-// checkName is the verb that has a deadline also when nobody gives one.
+// checkName is the only command with a default deadline.
 const checkName = "check"
 
 func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.CheckReport, error) {
@@ -58,17 +58,17 @@ func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.C
 	}
 	collectLess(cluster)
 	o := a.runOptions(nil)
-	o.Warn = nil // nothing is printed when all is well
+	o.Warn = nil // a cluster in sync prints nothing
 	return provision.Check(c.Context(), cluster, o)
 }
 
-// checkCode is the exit code of a check that was told of.
+// checkCode returns the exit code of a check whose report was printed.
 func checkCode(r provision.CheckReport) error {
 	switch {
 	case r.Run != nil && r.Same:
 		return nil
 	case len(r.Away) > 0:
-		return awayCode(r.Away)
+		return unreachableExitCode(r.Away)
 	case !r.InSync():
 		return codeError{code: exitChanges}
 	case r.Run != nil:

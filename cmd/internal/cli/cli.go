@@ -105,7 +105,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 // output, as head does, does not want to hear that it is closed.
 func quiet(err error) bool {
 	own, ok := err.(codeError)
-	return ok && own.err == nil || unread(err)
+	return ok && own.err == nil || isOutputClosed(err)
 }
 
 func (a *app) root() *cobra.Command {
@@ -126,7 +126,7 @@ SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 				a.view.Out, a.view.Err = a.streams.Out, a.streams.Err
 			}
 			if takesLock(c) {
-				a.view.Out = steady{to: a.streams.Out, keep: func() report.Sink { return a.view.Keep }}
+				a.view.Out = logOnWriteError{to: a.streams.Out, keep: func() report.Sink { return a.view.Keep }}
 			}
 			return a.deadline.begin(c)
 		},

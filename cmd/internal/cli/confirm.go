@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// confirmName asks the operator a question whose yes is the cluster's name.
+// confirmName asks a question that the operator confirms by typing the cluster's name.
 func (a *app) confirmName(ctx context.Context, name string, yes bool, question, not, flag string) error {
 	if yes {
 		return nil
@@ -23,12 +23,12 @@ func (a *app) confirmName(ctx context.Context, name string, yes bool, question, 
 	return err
 }
 
-// answer is the next line of the operator's.
+// answer reads one line from standard input.
 func (a *app) answer(ctx context.Context) (string, error) {
 	answers := make(chan string, 1)
-	go func() { // ends with the process's input, at the latest with the process
+	go func() { // may block until the process exits
 		if a.input == nil {
-			a.input = bufio.NewReader(a.streams.In) // one for all questions: it reads ahead
+			a.input = bufio.NewReader(a.streams.In) // shared by all questions, because it buffers
 		}
 		line, _ := a.input.ReadString('\n')
 		answers <- strings.TrimSpace(line)

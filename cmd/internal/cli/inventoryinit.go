@@ -176,7 +176,7 @@ func unanswered(ctx context.Context, a *app, what string, away map[string]error)
 	}
 	a.view.Away(what, away)
 	a.view.Note("nothing was written, as the inventory would be half true: mend this, or leave the host out and add it later")
-	return awayCode(away)
+	return unreachableExitCode(away)
 }
 
 // tryInventory loads the inventory and logs in to the hosts by it, as every later command

@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// lockFlags are how a verb that changes hosts takes the fleet's lock.
+// lockFlags say how a command acquires the fleet lock.
 type lockFlags struct {
 	wait, lease time.Duration
 	without     bool     // proceed if too few masters are left for a quorum
@@ -25,12 +25,12 @@ type lockFlags struct {
 
 func (f *lockFlags) add(c *cobra.Command) {
 	c.Flags().DurationVar(&f.wait, "lock-wait", 0, "how long to wait while another drover holds the fleet's lock, as in 10m (default: not at all)")
-	// A run that was killed keeps others out for this long; tests do not wait so long.
+	// A killed run blocks others for this long. Tests shorten it.
 	c.Flags().DurationVar(&f.lease, "lock-lease", 0, "for tests: how long the lock is good without being renewed")
-	_ = c.Flags().MarkHidden("lock-lease") // it is there
+	_ = c.Flags().MarkHidden("lock-lease") // fails only for an unknown flag
 }
 
-// takesLock reports whether a verb changes hosts.
+// takesLock reports whether a command changes hosts.
 func takesLock(c *cobra.Command) bool { return c.Flags().Lookup("lock-wait") != nil }
 
 func (a *app) lockRequest(f lockFlags) provision.LockRequest {
@@ -62,7 +62,7 @@ and only looks. Exit code 69: a master is away.`,
 			if err := a.view.Lock(s, format); err != nil {
 				return err
 			}
-			return awayCode(s.Away)
+			return unreachableExitCode(s.Away)
 		},
 	}
 	outputFlag(c, &format)
@@ -70,7 +70,7 @@ and only looks. Exit code 69: a master is away.`,
 	return c
 }
 
-// readLock asks who has the lock, and warns of masters that could not be asked.
+// readLock reads the lock and warns about unreachable masters.
 func readLock(ctx context.Context, a *app, cluster *inventory.Cluster) (provision.LockState, error) {
 	client := provision.NewClient(cluster, a.runOptions(nil))
 	defer client.Close()
@@ -107,13 +107,13 @@ its lease ends, two minutes at most, and at once for who runs drover on the same
 				return err
 			}
 			if len(s.Masters) == 0 {
-				return awayCode(s.Away)
+				return unreachableExitCode(s.Away)
 			}
 			if !s.Held && !s.Claimed() {
 				return a.view.Line("nothing to break.")
 			}
 			if !yes {
-				if err := a.unattended("breaks no lock", "drover lock break"); err != nil {
+				if err := a.requireOperator("breaks no lock", "drover lock break"); err != nil {
 					return err
 				}
 			}
@@ -148,7 +148,7 @@ func breakLock(ctx context.Context, r *runner, s provision.LockState) error {
 	if err := a.view.Line("the lock is free."); err != nil {
 		return err
 	}
-	return awayCode(unfenced)
+	return unreachableExitCode(unfenced)
 }
 
 func historyCommand(a *app) *cobra.Command {
@@ -164,19 +164,19 @@ last two hundred. One that was killed never ended. Exit code 69: a master is awa
 			if err != nil {
 				return err
 			}
-			runs, running, away := provision.History(c.Context(), cluster, a.runOptions(nil))
+			runs, running, unreachable := provision.History(c.Context(), cluster, a.runOptions(nil))
 			if err := context.Cause(c.Context()); err != nil {
 				return err
 			}
-			for _, name := range slices.Sorted(maps.Keys(away)) {
-				a.view.Warn("%s could not be asked: %v", name, away[name])
+			for _, name := range slices.Sorted(maps.Keys(unreachable)) {
+				a.view.Warn("%s could not be asked: %v", name, unreachable[name])
 			}
-			if len(away) < len(cluster.KubeMasters) {
+			if len(unreachable) < len(cluster.KubeMasters) {
 				if err := a.view.History(runs, running, format); err != nil {
 					return err
 				}
 			}
-			return awayCode(away)
+			return unreachableExitCode(unreachable)
 		},
 	}
 	outputFlag(c, &format)

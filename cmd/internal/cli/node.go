@@ -28,7 +28,7 @@ the node is Ready, a pod on it had an address, and the BIG-IPs that can be read 
 their session with it and the route to its address block.`,
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, names []string) error {
-			run.yes = run.yes || a.nonInteractive // the inventory says so, and no host leaves
+			run.yes = run.yes || a.nonInteractive // safe to approve: it removes no host
 			cluster, err := a.load()
 			if err == nil {
 				err = checkAdded(cluster, unique(names))
@@ -134,7 +134,7 @@ did not come to its end has kept those away.`,
 	}, func(nodes []string) operation.Operation { return drain.Uncordon{Nodes: nodes} })
 }
 
-// schedulingCommand is a verb that is asked for and taken back in a moment: it does not ask.
+// schedulingCommand completes cordon or uncordon. They are easy to undo, so they do not ask for confirmation.
 func schedulingCommand(a *app, c *cobra.Command, of func(nodes []string) operation.Operation) *cobra.Command {
 	run := runFlags{yes: true}
 	c.Args = args(cobra.MinimumNArgs(1))
@@ -149,13 +149,13 @@ func schedulingCommand(a *app, c *cobra.Command, of func(nodes []string) operati
 	return c
 }
 
-// unique returns names in order, each once.
+// unique returns the names sorted and without duplicates.
 func unique(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
-// checkRemoval refuses what can be told to be wrong before any host is spoken to.
+// checkRemoval validates a removal before any host is contacted.
 func checkRemoval(a *app, cmd *cobra.Command, c *inventory.Cluster, o remove.Options) error {
-	if takesLock(cmd) { // else it only shows
-		if err := a.unattended("removes no host", "drover node remove NAME --auto-approve"); err != nil {
+	if takesLock(cmd) { // plan may show a removal
+		if err := a.requireOperator("removes no host", "drover node remove NAME --auto-approve"); err != nil {
 			return err
 		}
 	}
@@ -185,7 +185,7 @@ func checkAdded(c *inventory.Cluster, names []string) error {
 	return nil
 }
 
-// drainFlags are how nodes are drained. They are named as kubectl's are.
+// drainFlags configure a drain. They have the names of kubectl's flags.
 type drainFlags struct {
 	force, emptyDir, noEviction bool
 	grace                       int64
@@ -204,7 +204,7 @@ func (f *drainFlags) add(c *cobra.Command) {
 	flags.Var(&f.stuck, "if-stuck", "what becomes of a node whose pods do not go in time: cordoned or schedulable")
 }
 
-// checkTimeout refuses to wait without an end.
+// checkTimeout rejects an unlimited drain.
 func checkTimeout(o operation.DrainOptions) error {
 	if o.Limit <= 0 {
 		return usageError("--timeout=%s is no time in which pods could go: there is no wait without an end", o.Limit)
@@ -222,7 +222,7 @@ func (f *drainFlags) options() operation.DrainOptions {
 	return o
 }
 
-// stuckFlag is what becomes of a node that is stuck.
+// stuckFlag is the value of --if-stuck.
 type stuckFlag string
 
 func (f *stuckFlag) String() string { return string(*f) }
@@ -239,7 +239,7 @@ func (f *stuckFlag) Set(s string) error {
 	return fmt.Errorf("want %s or %s", operation.LeftCordoned, operation.LeftSchedulable)
 }
 
-// removeFlags are how nodes are removed.
+// removeFlags configure a removal.
 type removeFlags struct {
 	drainFlags
 	unreachable, withoutRoom bool
@@ -253,11 +253,11 @@ func (f *removeFlags) add(c *cobra.Command) {
 
 func (f *removeFlags) options(names []string) remove.Options {
 	o := remove.Options{Names: unique(names), Drain: f.drainFlags.options(), Unreachable: f.unreachable, WithoutRoom: f.withoutRoom}
-	o.Drain.Settle = !f.withoutRoom // else it may never be as well as before
+	o.Drain.Settle = !f.withoutRoom // without room, the evicted replicas may never be ready again
 	return o
 }
 
-// pruneFlags remove nodes besides all else, or show what it takes to replace some, or to upgrade all.
+// pruneFlags select the operation of plan and apply: --prune, and for plan also --replace and --upgrade.
 type pruneFlags struct {
 	names, replaced []string
 	upgrade         bool
@@ -269,15 +269,15 @@ func (f *pruneFlags) add(c *cobra.Command) {
 	f.removeFlags.add(c)
 }
 
-// showOthers adds the flags of what only shows.
-func (f *pruneFlags) showOthers(c *cobra.Command) {
+// addPlanOnly adds the flags that only plan has.
+func (f *pruneFlags) addPlanOnly(c *cobra.Command) {
 	c.Flags().BoolVar(&f.upgrade, "upgrade", false, "show what \"drover upgrade\" would do instead")
 	c.Flags().StringArrayVar(&f.replaced, "replace", nil, "`name` of a node or master: show what \"drover node replace\" would do with it instead (repeatable)")
 	c.MarkFlagsMutuallyExclusive("upgrade", "prune")
 	c.MarkFlagsMutuallyExclusive("upgrade", "replace")
 }
 
-// command is what does what the flags ask for.
+// command returns the command that runs the selected operation.
 func (f *pruneFlags) command() string {
 	switch {
 	case f.upgrade:
@@ -288,8 +288,7 @@ func (f *pruneFlags) command() string {
 	return "apply"
 }
 
-// check refuses flags that do not go together. One that says how nodes are removed would else say
-// nothing, and look as if it did.
+// check rejects conflicting flags, and removal flags that would have no effect.
 func (f *pruneFlags) check(c *cobra.Command) error {
 	how := removalFlag(c)
 	switch {
@@ -305,7 +304,7 @@ func (f *pruneFlags) check(c *cobra.Command) error {
 	return usageError("--%s says how nodes are removed: it needs %s", how, needs)
 }
 
-// operation is what the flags ask for: without any, what the inventory does.
+// operation returns the selected operation. The default is apply.
 func (f *pruneFlags) operation(a *app, cmd *cobra.Command, c *inventory.Cluster) (operation.Operation, error) {
 	switch {
 	case len(f.names) > 0:
@@ -319,7 +318,7 @@ func (f *pruneFlags) operation(a *app, cmd *cobra.Command, c *inventory.Cluster)
 	return apply.Operation{}, nil
 }
 
-// named are the flags of plan that name the same machines.
+// named returns the flags of plan that name the same machines.
 func (f *pruneFlags) named() string {
 	return named("prune", unique(f.names)) + named("replace", unique(f.replaced))
 }
@@ -331,7 +330,7 @@ func named(flag string, names []string) (text string) {
 	return text
 }
 
-// removalFlag is a flag that was given and says how nodes are removed.
+// removalFlag returns the name of a removal flag that was set, or "".
 func removalFlag(c *cobra.Command) (name string) {
 	own := &cobra.Command{}
 	(&removeFlags{}).add(own)

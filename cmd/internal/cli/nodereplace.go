@@ -74,7 +74,7 @@ speak for the new one, and a master's holds the cluster's keys.`,
 	return c
 }
 
-// replaceInWaves replaces some of the nodes after the other. What fails ends it.
+// replaceInWaves replaces one group of nodes after the other, and stops at the first failure.
 func replaceInWaves(a *app, c *cobra.Command, cluster *inventory.Cluster, replace remove.Replace, waves [][]string, run runFlags) error {
 	a.view.Warn("not all of them can be out of service at once, so they go in %d waves: what runs on those of one has room on the others", len(waves))
 	var changed error
@@ -96,11 +96,10 @@ func replaceInWaves(a *app, c *cobra.Command, cluster *inventory.Cluster, replac
 	return changed
 }
 
-// replacement is what replaces hosts, by what they are. It refuses what can be told to be wrong before
-// any host is spoken to.
+// replacement validates the names before any host is contacted, and returns the operation for nodes or for a master.
 func replacement(a *app, cmd *cobra.Command, c *inventory.Cluster, o remove.Replace) (operation.Operation, error) {
-	if takesLock(cmd) { // else it only shows
-		if err := a.unattended("removes no host", "drover node replace NAME --auto-approve"); err != nil {
+	if takesLock(cmd) { // plan may show a replacement
+		if err := a.requireOperator("removes no host", "drover node replace NAME --auto-approve"); err != nil {
 			return nil, err
 		}
 	}

@@ -11,24 +11,23 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// What a caller that is no person may do, and what it does to us: it answers nothing,
-// decides about no machine, and stops reading when its own time is up.
+// Support for callers such as Puppet, which answer no questions, must not remove machines, and may stop reading the
+// output.
 
-// unattended refuses what somebody has to decide who is there.
-func (a *app) unattended(what, instead string) error {
+// requireOperator refuses, under --non-interactive, an action that needs an operator's decision.
+func (a *app) requireOperator(what, instead string) error {
 	if !a.nonInteractive {
 		return nil
 	}
 	return usageError("--non-interactive %s: that is for somebody to decide, who runs `%s` without --non-interactive", what, instead)
 }
 
-// forbidRemovals refuses a plan that takes a machine out of the cluster when nobody is there,
-// wherever that came from.
+// forbidRemovals refuses, under --non-interactive, any plan that removes or resets a machine.
 func forbidRemovals(a *app, p plan.Plan) error {
 	for _, c := range p.Pending() {
 		kind, _, _ := strings.Cut(c.ID.What(), ":")
 		if c.Action == plan.Delete && (kind == "node" || kind == "reset") {
-			if err := a.unattended("removes no host, and this would be done: "+string(c.ID), "drover apply"); err != nil {
+			if err := a.requireOperator("removes no host, and this would be done: "+string(c.ID), "drover apply"); err != nil {
 				return err
 			}
 		}
@@ -36,24 +35,24 @@ func forbidRemovals(a *app, p plan.Plan) error {
 	return nil
 }
 
-// unread reports whether a write failed because nobody reads any more: the reader has ended, or
-// the terminal was closed.
-func unread(err error) bool { return errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.EIO) }
-
-// steady writes data for somebody who may stop reading: what is lost by that is kept in
-// the log of the run, and stops nothing.
-type steady struct {
-	to   io.Writer
-	keep func() report.Sink // nil where there is no log
+// isOutputClosed reports whether a write failed because the pipe or the terminal was closed.
+func isOutputClosed(err error) bool {
+	return errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.EIO)
 }
 
-func (w steady) Write(text []byte) (int, error) {
+// logOnWriteError is a writer that diverts its output to the run's log once the reader is gone, so that the run continues.
+type logOnWriteError struct {
+	to   io.Writer
+	keep func() report.Sink // returns nil if there is no log
+}
+
+func (w logOnWriteError) Write(text []byte) (int, error) {
 	n, err := w.to.Write(text)
-	if !unread(err) {
+	if !isOutputClosed(err) {
 		return n, err
 	}
 	if keep := w.keep(); keep != nil {
-		// It is all that keeps it, so the view is none that writes to anybody.
+		// This view writes only to the log.
 		view.View{Err: io.Discard, Keep: keep}.Note(string(text[n:]))
 	}
 	return len(text), nil

@@ -38,7 +38,7 @@ func TestASteadyWriter(t *testing.T) {
 	}
 	defer write.Close()
 	var log noted
-	w := steady{to: write, keep: func() report.Sink { return &log }}
+	w := logOnWriteError{to: write, keep: func() report.Sink { return &log }}
 	if n, err := io.WriteString(w, "heard\n"); n != 6 || err != nil || len(log) > 0 {
 		t.Errorf("%d, %v, kept %q", n, err, log)
 	}
@@ -50,7 +50,7 @@ func TestASteadyWriter(t *testing.T) {
 	if _, err := io.WriteString(w, "lost\n"); err != nil {
 		t.Error(err)
 	}
-	full := steady{to: failing{}, keep: w.keep}
+	full := logOnWriteError{to: failing{}, keep: w.keep}
 	if _, err := io.Copy(full, bytes.NewBufferString("x")); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("a full disk is %v", err)
 	}

@@ -30,7 +30,7 @@ the gist; -o json has all of it. It needs no cluster. Exit code 69: a host is aw
 			if err := a.view.Facts(s, format); err != nil {
 				return err
 			}
-			return awayCode(s.Away)
+			return unreachableExitCode(s.Away)
 		},
 	}
 	outputFlag(c, &format)
@@ -81,13 +81,13 @@ away, whatever was found on the others.`,
 			if err := a.view.Preflight(s, problems, format); err != nil {
 				return err
 			}
-			if err := awayCode(s.Away); err != nil {
+			if err := unreachableExitCode(s.Away); err != nil {
 				return err
 			}
 			if problems.HasErrors() {
 				return codeError{code: exitError}
 			}
-			return judged(slices.Concat(problems, readiness.CapacityProblems(s.Capacity)), on, exitCapacity)
+			return problemsExitCode(slices.Concat(problems, readiness.CapacityProblems(s.Capacity)), on, exitCapacity)
 		},
 	}
 	outputFlag(c, &format)
@@ -96,7 +96,7 @@ away, whatever was found on the others.`,
 	return c
 }
 
-// warnNotSurveyed warns of hosts that could not be asked what they are.
+// warnNotSurveyed warns about hosts whose facts could not be gathered.
 func warnNotSurveyed(ctx context.Context, a *app, s readiness.Survey) error {
 	if err := ctx.Err(); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// runChecks shows what the checks of a plan find, and refuses the run when a problem stops it.
+// runChecks prints the problems that the plan's checks find, and refuses the run if one is an error.
 func (r *runner) runChecks(ctx context.Context) error {
 	for _, check := range r.client.Checks(r.plan) {
 		problems, err := check.Run(ctx, r.plan.Plan)
@@ -25,7 +25,7 @@ func (r *runner) runChecks(ctx context.Context) error {
 	return nil
 }
 
-// previewChecks warns of what clear would find when a command carries the plan out.
+// previewChecks warns about the problems that would stop command from applying the plan.
 func (r *runner) previewChecks(ctx context.Context, command string) error {
 	for _, check := range r.client.Checks(r.plan) {
 		problems, err := check.Preview(ctx, r.plan.Plan)
@@ -37,8 +37,8 @@ func (r *runner) previewChecks(ctx context.Context, command string) error {
 	return nil
 }
 
-// refusal is the error of a run that problems stop. What permits one by a flag is shown
-// with it; what the inventory can waive is told here.
+// refusal returns the error of a run that problems stop. It explains waivers. Override flags were printed with each
+// problem.
 func refusal(done, check string, problems diag.Problems) error {
 	problems = slices.DeleteFunc(slices.Clone(problems), func(p diag.Problem) bool { return !p.Stops() })
 	text, code := fmt.Sprintf("not %s, and nothing was touched: fix what FAILs", cmp.Or(done, "applied")), exitError
@@ -59,9 +59,8 @@ func refusal(done, check string, problems diag.Problems) error {
 	return codeError{code, errors.New(text)}
 }
 
-// judged is the exit code of a command that has shown problems: code when one of them is
-// an error that is not waived.
-func judged(problems diag.Problems, on failOn, code int) error {
+// problemsExitCode returns the exit code of a command that has printed problems: code if one is an error without a waiver.
+func problemsExitCode(problems diag.Problems, on failOn, code int) error {
 	switch {
 	case problems.HasErrors():
 		return codeError{code: code}

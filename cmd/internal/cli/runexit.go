@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// runExitCode is the exit code of a run that was told of.
+// runExitCode returns the exit code of a run whose report was printed.
 func runExitCode(ctx context.Context, p *provision.Plan, r report.Report, detailed bool) error {
 	if r.Stopped != nil {
 		return codeError{code: exitCode(ctx, r.Stopped)}
@@ -18,17 +18,17 @@ func runExitCode(ctx context.Context, p *provision.Plan, r report.Report, detail
 			return codeError{code: exitCode(ctx, o.Err)}
 		}
 	}
-	// What was left because hosts are away is left with them.
+	// Changes that were deferred because of unreachable hosts get the exit code of those hosts.
 	if len(r.Failed()) > 0 && len(p.Unreachable) == 0 {
 		return codeError{code: exitError}
 	}
 	return planExitCode(p, detailed)
 }
 
-// planExitCode is the exit code of a run that went well as far as it could go.
+// planExitCode returns the exit code of a plan, or of a run in which nothing failed.
 func planExitCode(p *provision.Plan, detailed bool) error {
 	if len(p.Unreachable) > 0 {
-		return awayCode(p.Unreachable)
+		return unreachableExitCode(p.Unreachable)
 	}
 	if detailed && len(p.Pending()) > 0 {
 		return codeError{code: exitChanges}
@@ -36,13 +36,13 @@ func planExitCode(p *provision.Plan, detailed bool) error {
 	return nil
 }
 
-// awayCode is the exit code of hosts that were left out, after all was told.
-func awayCode(away map[string]error) error {
-	if len(away) == 0 {
+// unreachableExitCode returns the exit code for unreachable hosts that were already reported, or nil if there are none.
+func unreachableExitCode(unreachable map[string]error) error {
+	if len(unreachable) == 0 {
 		return nil
 	}
 	var errs []error
-	for _, err := range away {
+	for _, err := range unreachable {
 		errs = append(errs, err)
 	}
 	return codeError{code: exitCode(context.Background(), errors.Join(errs...))}

@@ -14,10 +14,10 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// savePlan writes a plan into a file that only its owner reads: it holds no
-// secret, but it tells what is not as it should be, and where.
+// savePlan writes a plan to a file that only its owner can read. A plan holds no secrets, but it reveals
+// misconfigurations.
 func savePlan(path string, p plan.Plan) error {
-	// A rename would put the file in the place of a link or a device, as /dev/stdout is.
+	// A rename would replace a link or a device such as /dev/stdout.
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		return fmt.Errorf("the plan is not saved: %s is there and is no regular file: give another name to --out", path)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -41,12 +41,12 @@ func savePlan(path string, p plan.Plan) error {
 	return nil
 }
 
-// approval is a saved plan that apply was given: what it says may be done
-// without asking, and nothing else. nil is none.
+// approval is a saved plan that was passed to apply. It approves exactly its changes. A nil approval imposes no
+// limit.
 type approval struct {
 	path  string
 	plan  plan.Plan
-	flags string // with which it is made anew
+	flags string // the flags of plan that recreate it
 }
 
 // readApproval reads the plan named in apply's arguments, if one is.
@@ -60,13 +60,13 @@ func readApproval(args []string) (*approval, error) {
 		return nil, fmt.Errorf("the saved plan cannot be read: %w", err)
 	}
 	if ap.plan, err = plan.Decode(content); err != nil {
-		// Not to be made anew under that name: it may be anything.
+		// Do not suggest overwriting this path: it may be an unrelated file.
 		return nil, fmt.Errorf("%s is no plan to apply: %w\n`drover plan --out FILE` saves one", ap.path, err)
 	}
 	return ap, nil
 }
 
-// of refuses the plan of another cluster, before any host is spoken to.
+// of rejects the plan of another cluster, before any host is contacted.
 func (ap *approval) of(c *inventory.Cluster) error {
 	if ap == nil || ap.plan.Cluster == c.Name {
 		return nil
@@ -74,10 +74,10 @@ func (ap *approval) of(c *inventory.Cluster) error {
 	return fmt.Errorf("%s is a plan of the cluster %q, and the inventory is of %q, so nothing was touched: give the inventory it was made from with -i", ap.path, ap.plan.Cluster, c.Name)
 }
 
-// mostTold is how many differences are told one by one.
-const mostTold = 20
+// maxDrift is how many differences are listed.
+const maxDrift = 20
 
-// covers refuses a plan that is not the approved one, with what differs.
+// covers returns an error that lists the differences unless p is the approved plan.
 func (ap *approval) covers(p plan.Plan) error {
 	if ap == nil {
 		return nil
@@ -88,7 +88,7 @@ func (ap *approval) covers(p plan.Plan) error {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s is not what there is to do now, so nothing was touched:\n", ap.path)
-	for _, line := range listing.First(drift, mostTold) {
+	for _, line := range listing.First(drift, maxDrift) {
 		fmt.Fprintf(&b, "  %s\n", line)
 	}
 	fmt.Fprintf(&b, "make it anew with `drover plan --out %s%s`, look at it, and apply that", ap.path, ap.flags)

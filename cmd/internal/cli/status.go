@@ -51,7 +51,7 @@ func inspect(ctx context.Context, a *app, show func(*status.Observation) (health
 		return err
 	}
 	healthy, err := show(o)
-	if err := cmp.Or(err, awayCode(o.Unreachable)); err != nil || healthy {
+	if err := cmp.Or(err, unreachableExitCode(o.Unreachable)); err != nil || healthy {
 		return err
 	}
 	return codeError{code: exitChanges}

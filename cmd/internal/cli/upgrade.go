@@ -31,7 +31,7 @@ refuses while a master cannot be reached, or etcd cannot do without one of its m
 Nodes that cannot be reached are left out, and the next run upgrades them.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			run.yes = run.yes || a.nonInteractive // the inventory says so, and no host leaves
+			run.yes = run.yes || a.nonInteractive // safe to approve: it removes no host
 			cluster, err := a.load()
 			if err != nil {
 				return err

@@ -79,5 +79,5 @@ func verdict(v view.Validation, on failOn) error {
 	if v.Problems.HasErrors() {
 		return codeError{code: exitInventory}
 	}
-	return judged(slices.Concat(v.Problems, readiness.CapacityProblems(v.Capacity)), on, exitCapacity)
+	return problemsExitCode(slices.Concat(v.Problems, readiness.CapacityProblems(v.Capacity)), on, exitCapacity)
 }

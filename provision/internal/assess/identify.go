@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/versions"
 )
 
-// keptVersions is the inventory with the versions that the cluster has where it writes none.
+// keptVersions returns the inventory with the cluster's current versions where it sets none.
 func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 	kept, disputed := versions.Keep(a.Cluster, a.State.Probes, versions.Command{Upgrades: a.Scope.Upgrades, SomeHosts: a.Scope.Partial(a.Cluster)})
 	if disputed.HasErrors() {
@@ -31,8 +31,7 @@ func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 	return kept, nil
 }
 
-// requireIdentity refuses hosts of which it is not known which cluster they are, or that do not let
-// drover look at it.
+// requireIdentity refuses if it is unknown which cluster the hosts belong to, or its credentials are unavailable.
 func (a *assessor) requireIdentity() error {
 	err, unreached := a.State.Err, (*identity.UnreachedMastersError)(nil)
 	if err == nil && a.State.KeysErr == nil {
@@ -40,7 +39,7 @@ func (a *assessor) requireIdentity() error {
 		return nil
 	}
 	a.CannotPlan = ErrNoKeys
-	if errors.As(err, &unreached) && len(identity.Foreign(a.Cluster, a.State.Probes)) > 0 { // it is told of those that were not asked
+	if errors.As(err, &unreached) && len(identity.Foreign(a.Cluster, a.State.Probes)) > 0 { // the hosts of the other cluster are already refused
 		return nil
 	}
 	if err = a.refuse(err); err != nil {
@@ -56,7 +55,7 @@ func (r Result) RequireAPI() error {
 		return nil
 	case r.State.Phase != identity.Existing:
 		return errors.New("there is no cluster yet: `drover apply` makes it")
-	case r.State.API.Err != nil: // it was warned why
+	case r.State.API.Err != nil: // a warning has the cause
 		return fmt.Errorf("nothing is done to nodes while the cluster's API cannot be asked: %w", cluster.ErrNoCluster)
 	}
 	return nil

@@ -12,12 +12,11 @@ import (
 	"github.com/droverctl/drover/provision/internal/removal"
 )
 
-// mayDiffer reports whether it is no matter that a machine is not the member of its name:
-// it is to take its place, or that member is to go.
+// mayDiffer reports whether a host may be another machine than the member of its name, because that member is
+// replaced or removed.
 func (a *assessor) mayDiffer(name string) bool { return a.Scope.Replaces(name) || a.Scope.Leaves(name) }
 
-// refuseReplaceWithoutCluster refuses to replace a master where there is no cluster: on empty
-// machines one would begin.
+// refuseReplaceWithoutCluster refuses to replace a master when there is no cluster, as that would create a new one.
 func (a *assessor) refuseReplaceWithoutCluster() error {
 	replaced := a.replacedMasters()
 	if len(replaced) == 0 {
@@ -27,7 +26,7 @@ func (a *assessor) refuseReplaceWithoutCluster() error {
 		replaced[0], a.Cluster.Name)
 }
 
-// requireReplacements refuses to replace hosts by machines that could not be reached.
+// requireReplacements refuses if a replacement machine is unreachable.
 func (a *assessor) requireReplacements() error {
 	for _, name := range a.Scope.Replaced {
 		if a.Unreachable[name] != nil {
@@ -37,7 +36,7 @@ func (a *assessor) requireReplacements() error {
 	return nil
 }
 
-// replacedMasters are the masters of which another machine is to take the place.
+// replacedMasters returns the names of the masters to replace.
 func (a *assessor) replacedMasters() []string {
 	return slices.DeleteFunc(slices.Clone(a.Scope.Replaced), func(name string) bool {
 		h, _ := a.Cluster.Host(name)
@@ -45,8 +44,8 @@ func (a *assessor) replacedMasters() []string {
 	})
 }
 
-// findJoiningMasters finds the masters that are to become members of the etcd there is. To
-// what takes nodes away, or out of service, it is all the same.
+// findJoiningMasters finds the masters that have to join the existing etcd cluster. Commands that only drain, remove
+// or replace nodes skip this.
 func (a *assessor) findJoiningMasters() error {
 	replaced := a.replacedMasters()
 	if len(a.Scope.Targets) == 0 || len(a.Scope.Replaced) > len(replaced) {
@@ -61,8 +60,8 @@ func (a *assessor) findJoiningMasters() error {
 		if len(replaced) > 0 {
 			return err
 		}
-		if unproven := a.emptyMasters(); len(unproven) > 0 {
-			return fmt.Errorf("nothing is begun on %s, as only etcd knows whether a member of that name lost its disk: %w\n  fix: bring etcd's members back; until then, leave %[1]s out of the inventory", strings.Join(unproven, ", "), err)
+		if empty := a.emptyMasters(); len(empty) > 0 {
+			return fmt.Errorf("nothing is begun on %s, as only etcd knows whether a member of that name lost its disk: %w\n  fix: bring etcd's members back; until then, leave %[1]s out of the inventory", strings.Join(empty, ", "), err)
 		}
 		a.warnUnobserved(err.Error())
 		return nil
@@ -87,14 +86,14 @@ func (a *assessor) findJoiningMasters() error {
 	return nil
 }
 
-// emptyMasters are the empty masters on which this run would begin something.
+// emptyMasters returns the empty masters that this run would install.
 func (a *assessor) emptyMasters() []string {
 	return slices.DeleteFunc(identity.EmptyMasters(a.Scope.Remaining(a.Cluster), a.State.Probes), func(name string) bool {
 		return !a.Scope.Targets[name] || IsRefused(a.Refusals, name)
 	})
 }
 
-// joiner is how a master joins, unless the machine before is needed, or runs.
+// joiner completes j. It refuses if the previous machine is needed for the quorum or is still running.
 func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
 	one, status := j, a.State.Etcd.Status
 	if j.Former != nil {
@@ -108,7 +107,7 @@ func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
 	h, _ := a.Cluster.Host(j.Name)
 	at := h.Address
 	node := a.formerNode(j.Name)
-	unknown := a.State.API.Err != nil // it was warned that it does not answer
+	unknown := a.State.API.Err != nil // a warning has the cause
 	one.FormerNode, one.Elsewhere = node.UID, one.IsElsewhere(at, node)
 	switch {
 	case unknown && one.Elsewhere:
@@ -125,7 +124,7 @@ func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
 	return one, nil
 }
 
-// quorumRefusal says why a member is not taken away, and what would change that.
+// quorumRefusal explains why an etcd member cannot be removed, and how to fix that.
 func quorumRefusal(done, name string, s etcd.Status, err error) error {
 	fix := fmt.Sprintf("bring back who does not answer; then it can be %s", done)
 	if s.Quorum().Voters == 1 {
@@ -137,8 +136,8 @@ func quorumRefusal(done, name string, s etcd.Status, err error) error {
 	return fmt.Errorf("%s cannot be %s: %w\n  fix: %s", name, done, err, fix)
 }
 
-// formerNode is the Node that a machine was before which another has taken the place of:
-// its kubelet has spoken, and the machine there has none that could have.
+// formerNode returns the Node of the previous machine with this name: one whose kubelet has reported, although the
+// current machine has no kubelet certificate.
 func (a *assessor) formerNode(name string) kube.NodeState {
 	_, joined := a.State.Probes[name].Files[identity.KubeletCert]
 	if n := a.State.Node(name); !joined && n.Address.IsValid() {

@@ -14,8 +14,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 )
 
-// discoverMembers finds the cluster's members. Those that the inventory does not name are kept; machines
-// that took a member's name are refused.
+// discoverMembers compares the cluster's members with the inventory. It keeps unlisted (orphaned) members, and
+// refuses a different machine under a member's name.
 func (a *assessor) discoverMembers() error {
 	state := a.State
 	if state.Phase != identity.Existing {
@@ -29,8 +29,8 @@ func (a *assessor) discoverMembers() error {
 		a.warnUnobserved(fmt.Sprintf("etcd could not be asked who its members are: %v", state.Etcd.Err))
 	}
 	probed := a.Scope.Names()
-	met := slices.DeleteFunc(slices.Clone(state.Members), func(m cluster.Member) bool { return !probed[m.Name] })
-	if err := a.refuse(identity.Replaced(a.Cluster, state.Probes, met, a.mayDiffer)); err != nil {
+	inScope := slices.DeleteFunc(slices.Clone(state.Members), func(m cluster.Member) bool { return !probed[m.Name] })
+	if err := a.refuse(identity.Replaced(a.Cluster, state.Probes, inScope, a.mayDiffer)); err != nil {
 		return err
 	}
 	bigips, kept := undeclaredPeerings(a.Cluster, state.API.Peers)
@@ -40,10 +40,10 @@ func (a *assessor) discoverMembers() error {
 	for _, m := range state.Members {
 		a.Kept.Known = append(a.Kept.Known, m.Address)
 	}
-	if untold := state.API.PeersErr; untold != nil && state.API.NodesErr == nil {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("which BGP sessions hosts have with BIG-IPs could not be asked: %v", untold))
+	if err := state.API.PeersErr; err != nil && state.API.NodesErr == nil {
+		a.Warnings = append(a.Warnings, fmt.Sprintf("which BGP sessions hosts have with BIG-IPs could not be asked: %v", err))
 	}
-	if a.Scope.Partial(a.Cluster) { // it changes none of the rest
+	if a.Scope.Partial(a.Cluster) { // the warnings below concern the whole cluster
 		return a.findJoiningMasters()
 	}
 	for _, m := range a.Kept.Members {
@@ -60,27 +60,27 @@ func (a *assessor) discoverMembers() error {
 	return a.findJoiningMasters()
 }
 
-// undeclaredPeerings are those with which Calico has sessions and that the inventory does not name,
-// or for which it does not give the password that these have.
-func undeclaredPeerings(c *inventory.Cluster, peers map[string]bool) (unnamed, open []string) {
+// undeclaredPeerings returns the BIG-IPs that Calico peers with but the inventory does not list, and those whose
+// session password it does not set.
+func undeclaredPeerings(c *inventory.Cluster, peers map[string]bool) (unlisted, withPassword []string) {
 	for _, name := range slices.Sorted(maps.Keys(peers)) {
 		f5, named := c.BigIP(name)
 		switch {
 		case !named:
-			unnamed = append(unnamed, name)
+			unlisted = append(unlisted, name)
 		case peers[name] && !f5.Password.IsSet() && !f5.NoPassword:
-			open = append(open, name)
+			withPassword = append(withPassword, name)
 		}
 	}
-	return unnamed, open
+	return unlisted, withPassword
 }
 
 func unlistedWarning(m cluster.Member) string {
 	return fmt.Sprintf("%s is a member but the inventory does not name it: kept; `drover node remove %[1]s` removes it", m.Name)
 }
 
-// unlistedMembers is who stays on every list besides the inventory's hosts. Where the API could
-// not be asked, that is also whom the hosts have on theirs.
+// unlistedMembers returns the members that stay in load balancers and peerings although the inventory lacks them. If
+// the API is unavailable, these include the backends of the hosts' load balancers.
 func unlistedMembers(c *inventory.Cluster, members []cluster.Member, seen map[string]facts.Snapshot, unknown bool) desired.Kept {
 	if unknown {
 		for _, h := range c.Hosts() {
@@ -92,7 +92,7 @@ func unlistedMembers(c *inventory.Cluster, members []cluster.Member, seen map[st
 	return desired.Kept{Members: identity.Unlisted(c, members), Unknown: unknown}
 }
 
-// staying are the members that are not to go.
+// staying returns the members that are not being removed.
 func (a *assessor) staying(members []cluster.Member) []cluster.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return a.Scope.Leaves(m.Name) })
 }

@@ -67,9 +67,9 @@ func TestWhoIsToGoIsNotKept(t *testing.T) {
 		if got := len(bgp.New(test.task.Scope(named, nil).Remaining(named), f5).Neighbors); got != test.want {
 			t.Errorf("%s, named: %d neighbors", name, got)
 		}
-		unnamed := &inventory.Cluster{KubeNodes: named.KubeNodes[:1]}
-		kept := desired.Kept{Members: (&assessor{Result: Result{Scope: test.task.Scope(unnamed, nil)}}).staying([]cluster.Member{gone})}
-		if got := len(kept.Peering(unnamed, f5).Neighbors); got != test.want {
+		unlisted := &inventory.Cluster{KubeNodes: named.KubeNodes[:1]}
+		kept := desired.Kept{Members: (&assessor{Result: Result{Scope: test.task.Scope(unlisted, nil)}}).staying([]cluster.Member{gone})}
+		if got := len(kept.Peering(unlisted, f5).Neighbors); got != test.want {
 			t.Errorf("%s, not named: %d neighbors", name, got)
 		}
 	}

@@ -8,9 +8,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 )
 
-// warnOfPeerings tells of BIG-IPs that accept more from the hosts than the cluster's own
-// prefixes, and of hosts that announce more than is expected. What cannot be read of either
-// is the plan's to tell.
+// warnOfPeerings warns about BIG-IPs that accept more than the cluster's prefixes, and hosts that announce more than
+// expected. Parse errors are ignored here because the plan reports them.
 func (a *assessor) warnOfPeerings() {
 	if a.Scope.Partial(a.Cluster) || len(a.Cluster.BigIPs) == 0 {
 		return

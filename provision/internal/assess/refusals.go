@@ -9,28 +9,29 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Refusal is why a run would change nothing: the hosts are not what the inventory says.
+// Refusal is a reason to change nothing: the hosts are not what the inventory describes.
 type Refusal struct {
-	Host string `json:"host,omitempty"` // the one that it is about, if it is one
-	Text string `json:"text"`           // with what to do
+	Host string `json:"host,omitempty"` // empty unless it concerns a single host
+	Text string `json:"text"`           // includes the fix
 }
 
+// IsRefused reports whether one of the refusals concerns a host.
 func IsRefused(all []Refusal, host string) bool {
 	return slices.ContainsFunc(all, func(r Refusal) bool { return r.Host == host })
 }
 
-// ErrNoKeys is why nothing is known of a cluster but what its hosts tell.
+// ErrNoKeys means that the API and etcd cannot be queried because no master provided credentials.
 var ErrNoKeys = errors.New("not known: it takes the cluster's keys, and no master that was reached has given them")
 
-// refuse returns an error for which nothing may be changed. A session that inspects keeps it
-// as a refusal and goes on, as long as there is a host to show.
+// refuse returns err. With Request.Inspect it records err as a refusal and returns nil, provided that a host was
+// probed.
 func (a *assessor) refuse(err error) error {
 	seen := func(h inventory.Host) bool { _, seen := a.State.Probes[h.Name]; return seen }
 	if err == nil || !a.inspect || !slices.ContainsFunc(a.Cluster.Hosts(), seen) {
 		return err
 	}
 	for _, r := range refusalsOf(err) {
-		if !slices.Contains(a.Refusals, r) { // two looks may tell the same
+		if !slices.Contains(a.Refusals, r) { // two checks may find the same
 			a.Refusals = append(a.Refusals, r)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/membership"
 )
 
-// warnOfCluster tells what is not known of the cluster, where that keeps nothing from being done.
+// warnOfCluster turns failures to observe the cluster into warnings.
 func (a *assessor) warnOfCluster() {
 	if err := cmp.Or(a.State.Err, a.State.KeysErr); err != nil {
 		a.Warnings = append(a.Warnings, err.Error())
@@ -20,22 +20,21 @@ func (a *assessor) warnOfCluster() {
 	a.warnOfAPI()
 }
 
-// warnOfKeys tells that the cluster's keys were read where a signature should have been enough.
+// warnOfKeys warns if private keys had to be read because the master could not sign a client certificate.
 func (a *assessor) warnOfKeys() {
 	if why := a.State.KeysRead; why != nil {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("the cluster's keys were read to look at it, as %v", why))
 	}
 }
 
-// warnOfAPI tells that the cluster's API could not be asked.
+// warnOfAPI warns if the API did not answer.
 func (a *assessor) warnOfAPI() {
 	if why := a.State.API.Err; why != nil {
 		a.warnUnobserved(fmt.Sprintf("the cluster's API could not be asked, so what it holds is not known: %v", why))
 	}
 }
 
-// warnOfExcluded tells of nodes that a removal has left out of service, as long as nobody
-// has said what is to become of them. Those that the run removes need no word.
+// warnOfExcluded warns about nodes that an unfinished removal left out of service, unless this run removes them.
 func (a *assessor) warnOfExcluded() {
 	if a.State.Phase != identity.Existing {
 		return
@@ -50,8 +49,8 @@ func (a *assessor) warnOfExcluded() {
 	}
 }
 
-// warnOfNotReset tells of machines that had the name of one that joins, and have their
-// disks still. Where nobody joins, nobody is asked.
+// warnOfNotReset warns if a joining host has the name of a machine that was removed without a reset. That machine
+// still has valid kubelet credentials for the name.
 func (a *assessor) warnOfNotReset() {
 	if a.State.Phase != identity.Existing {
 		return
