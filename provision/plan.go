@@ -123,7 +123,7 @@ func (c *Client) propose(ctx context.Context, o operation.Operation, found asses
 		return &operation.Proposal{Wanted: render.wanted}, nil
 	}
 	in := operation.Input{
-		Cluster: found.Cluster, Observed: found.State, Away: found.Unreachable,
+		Cluster: found.Cluster, Observed: found.State, Unreachable: found.Unreachable,
 		Removal: removal.Inputs{Now: c.options.Now, Host: c.reader, Wiped: c.hostWasReset},
 	}
 	if in.Desired, err = render.final(ctx, found); err != nil {
@@ -142,8 +142,8 @@ func (c *Client) propose(ctx context.Context, o operation.Operation, found asses
 
 // leftOut returns the unreachable hosts that matter to a proposal, which may be nil.
 func leftOut(found assess.Result, p *operation.Proposal) map[string]error {
-	if p != nil && p.Away != nil {
-		return p.Away
+	if p != nil && p.Unreachable != nil {
+		return p.Unreachable
 	}
 	return found.Unreachable
 }

@@ -42,8 +42,8 @@ const (
 type Input struct {
 	Cluster  *inventory.Cluster // versions that the inventory does not set are those of the running cluster
 	Observed *observed.State
-	// Away are the hosts that could not be reached, and why.
-	Away map[string]error
+	// Unreachable are the hosts that could not be reached, and why.
+	Unreachable map[string]error
 	// Desired renders what the inventory asks of the targets.
 	Desired desired.Renderer
 	// Removal has the connections and the clock that the steps of a removal use when they run.
@@ -58,8 +58,8 @@ type Proposal struct {
 	Problems diag.Problems
 	// Warnings are what the operator should know.
 	Warnings []string
-	// Away are the hosts that are left out, and why; nil is those of the input.
-	Away map[string]error
+	// Unreachable are the hosts that are left out, and why; nil is those of the input.
+	Unreachable map[string]error
 	// Leaving are the machines that leave the cluster.
 	Leaving []removal.Node
 	// Waves are the groups of nodes that can be out of service at the same time; nil means all at once.

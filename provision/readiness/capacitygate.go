@@ -11,7 +11,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/capacity"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/kube"
-	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -215,8 +214,7 @@ func (k *planChecker) isMember(h inventory.Host) bool {
 			return true
 		}
 	}
-	_, noted := k.State.Probes[h.Name].Texts[membership.Path]
-	return noted
+	return identity.HasNote(k.State.Probes[h.Name])
 }
 
 // before returns the inventory reduced to the cluster as it is before the run.

@@ -8,7 +8,6 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/removal"
 )
 
@@ -106,7 +105,7 @@ func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
 	}
 	h, _ := a.Cluster.Host(j.Name)
 	at := h.Address
-	node := a.formerNode(j.Name)
+	node := identity.PreviousNode(a.State.Probes[j.Name], a.State.Node(j.Name))
 	unknown := a.State.API.Err != nil // a warning has the cause
 	one.FormerNode, one.Elsewhere = node.UID, one.IsElsewhere(at, node)
 	switch {
@@ -134,14 +133,4 @@ func quorumRefusal(done, name string, s etcd.Status, err error) error {
 		err = fmt.Errorf("%w (now %v)", err, trouble)
 	}
 	return fmt.Errorf("%s cannot be %s: %w\n  fix: %s", name, done, err, fix)
-}
-
-// formerNode returns the Node of the previous machine with this name: one whose kubelet has reported, although the
-// current machine has no kubelet certificate.
-func (a *assessor) formerNode(name string) kube.NodeState {
-	_, joined := a.State.Probes[name].Files[identity.KubeletCert]
-	if n := a.State.Node(name); !joined && n.Address.IsValid() {
-		return n
-	}
-	return kube.NodeState{}
 }

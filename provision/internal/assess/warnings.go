@@ -8,7 +8,6 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/membership"
 )
 
 // warnOfCluster turns failures to observe the cluster into warnings.
@@ -57,7 +56,7 @@ func (a *assessor) warnOfNotReset() {
 	}
 	joins := slices.DeleteFunc(a.Cluster.Hosts(), func(h inventory.Host) bool {
 		snap, reached := a.State.Probes[h.Name]
-		_, noted := snap.Texts[membership.Path]
+		noted := identity.HasNote(snap)
 		return !reached || noted || !a.Scope.Targets[h.Name]
 	})
 	if len(joins) == 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -160,7 +161,7 @@ func membershipID(c *inventory.Cluster, h inventory.Host) plan.ID {
 // The kubelet's client and serving certificates, each with its key in one file. The kubelet renews
 // them.
 const (
-	kubeletClientCert = manifests.KubeletPKIDir + "/kubelet-client-current.pem" // as identity.KubeletCert
+	kubeletClientCert = identity.KubeletCert
 	kubeletServerCert = manifests.KubeletPKIDir + "/kubelet-server-current.pem"
 )
 

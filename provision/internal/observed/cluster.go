@@ -15,7 +15,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/membership"
 )
 
 // askCluster asks the cluster that the hosts are for its members, and for what else is wanted.
@@ -79,7 +78,7 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 func (c *collector) noted() []string {
 	var names []string
 	for _, m := range c.Cluster.KubeMasters {
-		if _, member := c.Probes[m.Name].Texts[membership.Path]; member {
+		if identity.HasNote(c.Probes[m.Name]) {
 			names = append(names, m.Name)
 		}
 	}
@@ -104,16 +103,11 @@ func peers(ctx context.Context, a *cluster.Client) (map[string]bool, error) {
 	return found, err
 }
 
-// staying is the inventory without the hosts that leave.
-func (c *collector) staying() *inventory.Cluster {
-	return c.Cluster.Without(func(h inventory.Host) bool { return slices.Contains(c.want.Leaving, h.Name) })
-}
-
 // mastersJoin reports whether a master is to become a member of etcd.
 func (c *collector) mastersJoin() bool {
 	replaced := func(h inventory.Host) bool { return slices.Contains(c.want.Replaced, h.Name) }
 	return c.want.Targets != nil &&
-		(slices.ContainsFunc(c.Cluster.KubeMasters, replaced) || !identity.Members(c.staying(), c.Probes, c.Masters))
+		(slices.ContainsFunc(c.Cluster.KubeMasters, replaced) || !identity.Members(c.want.Remaining(c.Cluster), c.Probes, c.Masters))
 }
 
 // mastersLeave are the masters among the hosts that leave.
@@ -147,7 +141,7 @@ func agreed(ctx context.Context, access *cluster.Client) (etcd.Status, []etcd.Me
 // serving is nil when the API server of a master that stays is ready.
 func (c *collector) serving(ctx context.Context) error {
 	var errs []error
-	for _, m := range c.staying().KubeMasters {
+	for _, m := range c.want.Remaining(c.Cluster).KubeMasters {
 		err := c.State.Access.Ready(ctx, m.Name)
 		if err == nil {
 			return nil
@@ -161,7 +155,7 @@ func (c *collector) serving(ctx context.Context) error {
 func (c *collector) newcomers() bool {
 	for name := range c.want.Targets {
 		snap, reached := c.Probes[name]
-		if _, noted := snap.Texts[membership.Path]; reached && !noted {
+		if reached && !identity.HasNote(snap) {
 			return true
 		}
 	}

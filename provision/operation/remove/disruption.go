@@ -22,7 +22,7 @@ func (r *removing) disruption(room func(alive []string) diag.Problems) diag.Prob
 func (r *removing) unreachable() (out diag.Problems, alive []string) {
 	load := r.in.Observed.API.Load
 	for _, n := range r.p.Leaving {
-		why := r.p.Away[n.On()]
+		why := r.p.Unreachable[n.On()]
 		if why != nil {
 			out = append(out, diag.Problem{
 				Summary:  fmt.Sprintf("%s cannot be reached, so what drover made there would stay: %v", n.On(), why),

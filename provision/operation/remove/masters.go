@@ -44,7 +44,7 @@ func (r *removing) remainingMembers() *inventory.Cluster {
 		if h.Role == inventory.RoleMaster {
 			return !slices.Contains(r.in.Observed.Masters, h.Name)
 		}
-		return !identity.HasNote(r.in.Observed.Probes[h.Name]) && r.p.Away[h.Name] == nil
+		return !identity.HasNote(r.in.Observed.Probes[h.Name]) && r.p.Unreachable[h.Name] == nil
 	})
 }
 
@@ -56,7 +56,7 @@ func (r *removing) balancerIDs() []plan.ID {
 	}
 	var ids []plan.ID
 	for _, h := range r.staying.Hosts() {
-		if r.p.Away[h.Name] == nil {
+		if r.p.Unreachable[h.Name] == nil {
 			ids = append(ids, resource.UnitID(h.Name, manifests.HAProxyUnit))
 		}
 	}

@@ -97,7 +97,7 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	steps := r.steps()
 	if o.changesAllBalancers(in.Cluster, in.Observed) {
 		d := r.in.Desired.Inputs
-		d.Cluster, d.Away = r.staying, func(name string) bool { return in.Away[name] != nil }
+		d.Cluster, d.Away = r.staying, func(name string) bool { return in.Unreachable[name] != nil }
 		lists, err := desired.Balancers(d)
 		if err != nil {
 			return r.p, err
@@ -153,7 +153,7 @@ type removing struct {
 
 func newRemoving(in operation.Input, o Options) *removing {
 	return &removing{
-		Options: o, in: in, p: &operation.Proposal{Away: maps.Clone(in.Away)}, staying: in.Desired.Cluster, gone: map[string]error{},
+		Options: o, in: in, p: &operation.Proposal{Unreachable: maps.Clone(in.Unreachable)}, staying: in.Desired.Cluster, gone: map[string]error{},
 	}
 }
 
@@ -203,13 +203,13 @@ func (r *removing) toRemove(name string) (removal.Node, error) {
 		if other := (*observed.OtherMachineError)(nil); errors.As(why, &other) {
 			return n, fmt.Errorf("the machine at %s says that it is %s, and not %s: name %[3]s in the inventory, with its address, to remove it", other.Address, other.Is, name)
 		}
-		r.p.Away[name] = why
+		r.p.Unreachable[name] = why
 	}
 	if why := r.in.Observed.Another(m); why != nil {
-		r.p.Away[name], n.Address = why, m.Member.Address
+		r.p.Unreachable[name], n.Address = why, m.Member.Address
 	}
-	if !n.Address.IsValid() && r.p.Away[name] == nil {
-		r.p.Away[name] = unknownAddress(name)
+	if !n.Address.IsValid() && r.p.Unreachable[name] == nil {
+		r.p.Unreachable[name] = unknownAddress(name)
 	}
 	return n, r.recordConnection(&n, m.Host)
 }
@@ -222,12 +222,12 @@ func unknownAddress(name string) error {
 // there.
 func (r *removing) recordConnection(n *removal.Node, h inventory.Host) (err error) {
 	machine := n.On()
-	n.Reached = r.p.Away[machine] == nil
+	n.Reached = r.p.Unreachable[machine] == nil
 	if n.Reached {
 		n.Made, err = r.installedOn(h)
 	} else if r.Unreachable {
-		r.gone[machine] = r.p.Away[machine]
-		delete(r.p.Away, machine) // expected with --unreachable, so not an error
+		r.gone[machine] = r.p.Unreachable[machine]
+		delete(r.p.Unreachable, machine) // expected with --unreachable, so not an error
 	}
 	return err
 }
@@ -272,7 +272,7 @@ func (r *removing) removal() removal.Steps {
 	in.Nodes, in.Drain, in.Services, in.Lists = r.p.Leaving, r.Drain, r.in.Cluster.ServiceCIDR, r.balancerIDs()
 	var forgotten []plan.ID
 	for _, f5 := range r.in.Cluster.BigIPs {
-		readable := f5.Manage == inventory.ManageSSH && r.p.Away[f5.Name] == nil
+		readable := f5.Manage == inventory.ManageSSH && r.p.Unreachable[f5.Name] == nil
 		in.Blind = in.Blind || !readable
 		if readable {
 			in.Readable = append(in.Readable, f5)
@@ -314,7 +314,7 @@ func (r *removing) resumeRemoval(m observed.Machine) (removal.Node, error) {
 		return n, runs.Err
 	case m.Remains && !begun: // its Node was not deleted by drover
 		n.Ended = false
-		r.p.Away[m.Name] = unknownAddress(m.Name)
+		r.p.Unreachable[m.Name] = unknownAddress(m.Name)
 		return n, r.recordConnection(&n, m.Host)
 	case !begun:
 		return n, errors.Join(fmt.Errorf("neither the inventory nor the cluster has a node %q, so there is nothing to remove: the cluster has %s", m.Name, r.in.Observed.NodeNames()), runs.Err)

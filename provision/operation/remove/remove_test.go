@@ -25,7 +25,7 @@ func TestUnlistedNodeToRemove(t *testing.T) {
 		"it is off":                       {errors.New("no route to host"), ""},
 		"the inventory has another there": {errors.New("at 10.90.0.29 is n12 now"), ""},
 	} {
-		r := newRemoving(operation.Input{Away: map[string]error{}}, Options{})
+		r := newRemoving(operation.Input{Unreachable: map[string]error{}}, Options{})
 		r.in.Cluster = &inventory.Cluster{Name: "c"}
 		r.in.Observed = &observed.State{
 			Machines:    map[string]observed.Machine{"n9": {Host: inventory.Host{Name: "n9", Address: at}, Member: &cluster.Member{Name: "n9", Address: at}}},
@@ -37,8 +37,8 @@ func TestUnlistedNodeToRemove(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), test.refused) {
 				t.Errorf("%s: %v", name, err)
 			}
-		case err != nil || n.Reached || n.Address != at || r.p.Away["n9"] != test.why:
-			t.Errorf("%s: %+v, %v, %v", name, n, err, r.p.Away)
+		case err != nil || n.Reached || n.Address != at || r.p.Unreachable["n9"] != test.why:
+			t.Errorf("%s: %+v, %v, %v", name, n, err, r.p.Unreachable)
 		}
 	}
 }

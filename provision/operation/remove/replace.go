@@ -65,7 +65,7 @@ func (r *removing) previousMachine(h inventory.Host, node kube.NodeState) (remov
 	}
 	n.Former.Machine = observed.PreviousName(h.Name, n.Address)
 	if why := r.in.Observed.Unreachable[n.Former.Machine]; why != nil {
-		r.p.Away[n.Former.Machine] = why
+		r.p.Unreachable[n.Former.Machine] = why
 	}
 	return n, r.recordConnection(&n, h)
 }

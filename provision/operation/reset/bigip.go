@@ -19,8 +19,8 @@ func (r *resetting) forgetNeighbors(needs []plan.ID) {
 		if f5.Manage != inventory.ManageSSH {
 			continue
 		}
-		if why := r.in.Away[f5.Name]; why != nil {
-			r.p.Away[f5.Name] = why
+		if why := r.in.Unreachable[f5.Name]; why != nil {
+			r.p.Unreachable[f5.Name] = why
 			continue
 		}
 		peering := bgp.New(r.in.Cluster, f5)

@@ -73,15 +73,15 @@ type resetting struct {
 
 // find finds the hosts that were reached, and refuses those of another cluster.
 func (r *resetting) find() error {
-	r.p.Away = map[string]error{}
+	r.p.Unreachable = map[string]error{}
 	r.p.Wanted.Known = map[plan.ID]plan.State{}
 	foreign := identity.Foreign(r.in.Cluster, r.in.Observed.Probes)
 	for _, h := range r.in.Cluster.Hosts() {
 		if len(r.Hosts) > 0 && !slices.Contains(r.Hosts, h.Name) {
 			continue
 		}
-		if why := r.in.Away[h.Name]; why != nil {
-			r.p.Away[h.Name] = why
+		if why := r.in.Unreachable[h.Name]; why != nil {
+			r.p.Unreachable[h.Name] = why
 			continue
 		}
 		for _, p := range foreign {

@@ -45,7 +45,7 @@ func observation() operation.Input {
 	}
 	c.BigIPs = []inventory.BigIP{{Name: "f5-a", Manage: inventory.ManageSSH, ASNumber: 64512}, {Name: "f5-b", Manage: inventory.ManageManual}}
 	state.Probes["f5-a"] = facts.Snapshot{Texts: map[string]string{facts.RunningConfig: "router bgp 64512\n neighbor c peer-group\n!\n"}}
-	return operation.Input{Cluster: c, Observed: state, Away: map[string]error{}}
+	return operation.Input{Cluster: c, Observed: state, Unreachable: map[string]error{}}
 }
 
 // changes are a proposal's steps in order, each with what it directly needs.
@@ -93,12 +93,12 @@ func TestOrder(t *testing.T) {
 			in.Observed.Result, in.Observed.Err = identity.Result{}, errors.New("no master was reached")
 			in.Observed.API = observed.API{WorkloadsErr: errors.New("no API")}
 			for _, name := range []string{"m1", "m2", "m3", "n2", "f5-a"} {
-				in.Away[name] = errors.New("off")
+				in.Unreachable[name] = errors.New("off")
 			}
 		}, []string{"n1/reset:drover"}},
 		"all, and only the BIG-IP answers": {nil, func(in *operation.Input) { // the cluster may serve
 			for _, name := range []string{"m1", "m2", "m3", "n1", "n2"} {
-				in.Away[name] = errors.New("off")
+				in.Unreachable[name] = errors.New("off")
 			}
 		}, nil},
 		"a node":                 {[]string{"n1"}, nil, []string{"n1/reset:drover", "cluster/node:n1 < n1/reset:drover"}},
@@ -135,8 +135,8 @@ func TestOrder(t *testing.T) {
 			if d := cmp.Diff(test.want, changes(t, p)); d != "" {
 				t.Errorf("-want +got:\n%s", d)
 			}
-			if len(p.Away) != len(in.Away) {
-				t.Errorf("of %v are told %v", in.Away, p.Away)
+			if len(p.Unreachable) != len(in.Unreachable) {
+				t.Errorf("of %v are told %v", in.Unreachable, p.Unreachable)
 			}
 		})
 	}
@@ -149,7 +149,7 @@ func TestTraces(t *testing.T) {
 	made.Kept = []string{"/var/a", "/var/b"}
 	in.Observed.Made["m1"], in.Observed.Made["m2"] = made, observed.Made{Traces: []reset.Trace{{Kind: "lock", Name: "l"}}}
 	in.Observed.Made["n1"] = observed.Made{}
-	in.Away["n2"], in.Away["m3"] = errors.New("off"), errors.New("off")
+	in.Unreachable["n2"], in.Unreachable["m3"] = errors.New("off"), errors.New("off")
 	p, err := Operation{}.Plan(in)
 	if err != nil {
 		t.Fatal(err)

@@ -41,7 +41,7 @@ func checkPreconditions(in operation.Input) error {
 		return errors.New("there is no cluster yet: `drover apply` makes it")
 	}
 	for _, h := range in.Cluster.Hosts() {
-		switch unreachable := in.Away[h.Name] != nil; {
+		switch unreachable := in.Unreachable[h.Name] != nil; {
 		case unreachable && h.Role == inventory.RoleMaster:
 			return fmt.Errorf("nothing is upgraded while the master %s cannot be reached", h.Name)
 		case !unreachable && !versions.IsMember(in.Cluster, in.Observed.Probes[h.Name]), in.Observed.API.NodesErr == nil && in.Observed.Node(h.Name).Name == "":

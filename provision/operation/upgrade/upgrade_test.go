@@ -49,7 +49,7 @@ func input(t *testing.T) operation.Input {
 	if err != nil {
 		t.Fatal(err)
 	}
-	in := operation.Input{Cluster: c, Away: map[string]error{}, Observed: &observed.State{
+	in := operation.Input{Cluster: c, Unreachable: map[string]error{}, Observed: &observed.State{
 		Result: identity.Result{Phase: identity.Existing}, Probes: map[string]facts.Snapshot{},
 	}}
 	for _, h := range c.Hosts() {
@@ -61,7 +61,7 @@ func input(t *testing.T) operation.Input {
 	}
 	in.Desired.Inputs = desired.Inputs{
 		Cluster: c, Lock: artifact.Lock{Files: map[string]string{}}, Bundle: bundle, CalicoManifest: calico, Upgrade: true, Now: time.Now,
-		NewCluster: func() bool { return false }, Away: func(name string) bool { return in.Away[name] != nil },
+		NewCluster: func() bool { return false }, Away: func(name string) bool { return in.Unreachable[name] != nil },
 		Installed: func(_, _ string) (string, string) { return "0.0.1", "" },
 	}
 	for _, r := range artifact.All(c) {
@@ -191,8 +191,8 @@ func TestRefused(t *testing.T) {
 	}{
 		"healthy":              {func(operation.Input) {}, ""},
 		"no cluster":           {func(in operation.Input) { in.Observed.Phase = identity.New }, "there is no cluster yet"},
-		"a master is away":     {func(in operation.Input) { in.Away["kube-master-2"] = silent }, "while the master kube-master-2 cannot be reached"},
-		"a node is away":       {func(in operation.Input) { in.Away["kube-node-2"] = silent }, ""},
+		"a master is away":     {func(in operation.Input) { in.Unreachable["kube-master-2"] = silent }, "while the master kube-master-2 cannot be reached"},
+		"a node is away":       {func(in operation.Input) { in.Unreachable["kube-node-2"] = silent }, ""},
 		"a node is new":        {func(in operation.Input) { delete(in.Observed.Probes, "kube-node-2") }, "kube-node-2 is not part of the cluster yet"},
 		"a member is silent":   {stop, "1 of 3 members answers"},
 		"etcd cannot be asked": {func(in operation.Input) { in.Observed.Etcd.Disputed = silent }, "no route to host"},
