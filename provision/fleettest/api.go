@@ -28,23 +28,23 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// object is what the API holds of one; it is never changed, only replaced.
+// object is a stored API object. It is never modified, only replaced.
 type object = map[string]any
 
-// api plays what drover asks of a cluster's API: it keeps what is applied, and
-// tells of it what a cluster would in which everything comes up at once. It takes
-// fields away only when it is told to: what an apply no longer says stays.
+// api simulates the part of the Kubernetes API that drover uses. It stores objects, and gives them
+// the status of a cluster in which everything starts at once. Unlike server-side apply, it keeps
+// the fields that a later apply omits.
 type api struct {
 	fleet *Fleet
 
 	mu      sync.Mutex
 	objects map[kind]map[string]object // by namespace/name
 	last    int                        // resource version
-	writes  int                        // requests to change something
-	fault   hosttest.Fault             // of the one of its number
+	writes  int                        // number of write requests
+	fault   hosttest.Fault             // the pending fault; see InjectWrite
 	servers map[string]*httptest.Server
 
-	watcher  atomic.Pointer[func(string)] // is told of each request before it is answered
+	watcher  atomic.Pointer[func(string)] // see Watch
 	webhook  atomic.Pointer[string]       // see DeadWebhook
 	requests atomic.Int64
 }
@@ -55,20 +55,19 @@ func newAPI(f *Fleet) *api {
 	return a
 }
 
-// close ends what serves; it is begun anew, with the certificates of then, by who
-// dials next.
+// close stops all servers. The next dial starts a new one with the host's current certificates.
 func (a *api) close() {
 	a.mu.Lock()
 	servers := a.servers
 	a.servers = map[string]*httptest.Server{}
 	a.mu.Unlock()
-	for _, s := range servers { // without the lock: requests that are being answered want it
+	for _, s := range servers { // without the lock, which running requests need
 		s.CloseClientConnections()
 		s.Close()
 	}
 }
 
-// forget ends what serves at a host's address.
+// forget stops the API server and etcd at an address.
 func (a *api) forget(address string) {
 	a.mu.Lock()
 	var gone []*httptest.Server
@@ -85,24 +84,24 @@ func (a *api) forget(address string) {
 	}
 }
 
-// spoke has a host's Node keep what its kubelet has said, when that is gone.
-func (a *api) spoke(name string) {
+// freezeStatus stores a Node's current status, so that it outlives the machine.
+func (a *api) freezeStatus(name string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for k, objects := range a.objects {
 		if o := objects["/"+name]; k.kind == "Node" && o != nil {
-			objects["/"+name] = a.shown(k, o)
+			objects["/"+name] = a.withStatus(k, o)
 		}
 	}
 }
 
-// The ports on which more is played than that somebody listens.
+// The ports with a simulated protocol. All other ports only accept connections.
 const (
 	apiPort  = "6443"
 	etcdPort = "2379"
 )
 
-// dial reaches the API or etcd of a master, with the certificates it has.
+// dial connects to the API server or etcd of a master, which use that master's certificates.
 func (a *api) dial(ctx context.Context, h *Host, port string) (net.Conn, error) {
 	var handler http.Handler
 	var cert, ca string
@@ -140,7 +139,7 @@ func (a *api) server(h *Host, port string, handler http.Handler, cert, ca string
 	clients.AppendCertsFromPEM(text(ca))
 	s := httptest.NewUnstartedServer(handler)
 	s.EnableHTTP2 = true
-	s.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // whoever is killed says no goodbye
+	s.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // killed clients cause TLS errors
 	s.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: clients, ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS12}
 	s.StartTLS()
 	a.servers[h.Address+":"+port] = s
@@ -154,8 +153,8 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.requests.Add(1)
-	if told := a.watcher.Load(); told != nil {
-		(*told)(r.Method + " " + r.URL.Path)
+	if notify := a.watcher.Load(); notify != nil {
+		(*notify)(r.Method + " " + r.URL.Path)
 	}
 	fault := a.due(r)
 	if fault.Do != "" && fault.When == hosttest.Before {
@@ -167,10 +166,10 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.strike(fault, w, r)
 		return
 	}
-	say(w, code, answer)
+	respond(w, code, answer)
 }
 
-func say(w http.ResponseWriter, code int, answer any) {
+func respond(w http.ResponseWriter, code int, answer any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(answer)
@@ -209,7 +208,7 @@ func (a *api) answer(r *http.Request, body []byte) (int, any) {
 		if have == nil {
 			return failure(http.StatusNotFound, "NotFound", key)
 		}
-		return http.StatusOK, a.shown(k, have)
+		return http.StatusOK, a.withStatus(k, have)
 	case http.MethodDelete:
 		if have == nil {
 			return failure(http.StatusNotFound, "NotFound", key)
@@ -254,10 +253,10 @@ func (a *api) answer(r *http.Request, body []byte) (int, any) {
 		}
 		a.objects[k][key] = next
 	}
-	return http.StatusOK, a.shown(k, next)
+	return http.StatusOK, a.withStatus(k, next)
 }
 
-// decode reads an object, also in the form that typed clients send.
+// decode parses an object from JSON, or from the protobuf that typed clients send.
 func decode(body []byte) (object, error) {
 	if bytes.HasPrefix(body, []byte("k8s\x00")) {
 		typed, as, err := scheme.Codecs.UniversalDeserializer().Decode(body, nil, nil)
@@ -281,7 +280,7 @@ func metadata(o object) object {
 	return m
 }
 
-// merged lays one object over another; null takes a field away.
+// merged applies a JSON merge patch: null deletes a field.
 func merged(under, over object) object {
 	out := maps.Clone(under)
 	if out == nil {
@@ -301,8 +300,7 @@ func merged(under, over object) object {
 	return out
 }
 
-// managed tells whose an object's labels are: of who owns which field no more is
-// played.
+// managed returns managedFields. Ownership is simulated only for labels.
 func managed(manager string, labels any) []any {
 	fields := object{}
 	own, _ := labels.(object)
@@ -320,7 +318,7 @@ func (a *api) list(k kind, namespace, selector string) object {
 	items := []any{}
 	for _, key := range slices.Sorted(maps.Keys(a.objects[k])) {
 		if (namespace == "" || strings.HasPrefix(key, namespace+"/")) && onNode(a.objects[k][key], selector) {
-			items = append(items, a.shown(k, a.objects[k][key]))
+			items = append(items, a.withStatus(k, a.objects[k][key]))
 		}
 	}
 	switch {
@@ -332,9 +330,8 @@ func (a *api) list(k kind, namespace, selector string) object {
 	return object{"kind": k.kind + "List", "apiVersion": k.groupVersion(), "metadata": object{"resourceVersion": strconv.Itoa(a.last)}, "items": items}
 }
 
-// shown is an object with the status that a cluster would give it in which
-// everything comes up at once.
-func (a *api) shown(k kind, o object) object {
+// withStatus returns an object with the status that controllers and kubelets would give it.
+func (a *api) withStatus(k kind, o object) object {
 	name, _ := metadata(o)["name"].(string)
 	var status object
 	switch k.kind {
@@ -347,12 +344,12 @@ func (a *api) shown(k kind, o object) object {
 		switch {
 		case h.dead.Load(), h.wiped.Load():
 			ready = "Unknown"
-		case h.complains.Load():
+		case h.notReady.Load():
 			ready = "False"
 		}
 		status = object{
 			"allocatable": object{"cpu": "4", "memory": "8Gi", "pods": "110"},
-			"conditions":  []any{object{"type": "Ready", "status": ready, "lastHeartbeatTime": time.Unix(h.spoke.Load(), 0).UTC().Format(time.RFC3339)}},
+			"conditions":  []any{object{"type": "Ready", "status": ready, "lastHeartbeatTime": time.Unix(h.heartbeats.Load(), 0).UTC().Format(time.RFC3339)}},
 			"addresses":   []any{object{"type": "InternalIP", "address": h.Address}},
 			"nodeInfo":    object{"kubeletVersion": "v1.37.2", "machineID": h.machineID()},
 		}

@@ -19,8 +19,7 @@ func (k kind) groupVersion() string {
 	return k.group + "/" + k.version
 }
 
-// builtin are the kinds that drover's objects and Calico's have, besides those
-// that Calico defines.
+// builtin returns the kinds that drover and Calico use, except for custom resources.
 func builtin() []kind {
 	return []kind{
 		{"", "v1", "Namespace", "namespaces", false},
@@ -46,7 +45,7 @@ func builtin() []kind {
 
 var definitions = kind{"apiextensions.k8s.io", "v1", "CustomResourceDefinition", "customresourcedefinitions", false}
 
-// kinds are all that are served now. The lock is held.
+// kinds returns the built-in kinds and those of all CRDs. The caller holds a.mu.
 func (a *api) kinds() []kind {
 	all := builtin()
 	for _, o := range a.objects[definitions] {
@@ -62,7 +61,7 @@ func (a *api) kinds() []kind {
 	return all
 }
 
-// parse finds what a path names.
+// parse splits a request path into kind, namespace and name.
 func parse(path []string, kinds []kind) (k kind, namespace, name string, ok bool) {
 	var rest []string
 	switch {
@@ -87,7 +86,7 @@ func parse(path []string, kinds []kind) (k kind, namespace, name string, ok bool
 	return k, "", "", false
 }
 
-// discovered answers what the API serves.
+// discovered answers a discovery request.
 func discovered(path []string, kinds []kind) (object, bool) {
 	switch {
 	case path[0] == "api" && len(path) == 1:

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// leases are those of the kubelets that run: each has just renewed its own.
+// leases returns a freshly renewed Lease for each running kubelet.
 func (a *api) leases(k kind) []any {
 	items := []any{}
 	for _, h := range a.fleet.Hosts {
@@ -20,9 +20,8 @@ func (a *api) leases(k kind) []any {
 	return items
 }
 
-// blocks are those that Calico would have given to the nodes that run, or ran. It
-// takes them back when the Node is gone; those of a machine that another has the place
-// of stay until then.
+// blocks returns Calico's BlockAffinity for each node that has joined. A block stays until its Node
+// is deleted, even if the machine was replaced.
 func (a *api) blocks(k kind) []any {
 	items := []any{}
 	for i, h := range a.fleet.Hosts {
@@ -37,5 +36,5 @@ func (a *api) blocks(k kind) []any {
 	return items
 }
 
-// blockOf is the block of one host of a fleet.
+// blockOf returns the pod address block of the i-th host.
 func blockOf(i int) string { return fmt.Sprintf("10.%d.%d.%d/26", 128+i>>10, i>>2&255, i&3<<6) }

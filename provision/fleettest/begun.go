@@ -18,7 +18,7 @@ func (h *Host) startBegun(s *hosttest.State, unit, note string, keep bool) host.
 	}
 	if keep && s.Units[unit].Active && s.Files[file].Content == begun() {
 		if unit == manifests.KubeletUnit {
-			h.spoke.Add(1) // a running kubelet sends a heartbeat every few seconds
+			h.heartbeats.Add(1) // a running kubelet sends a heartbeat every few seconds
 		}
 		return host.Result{Stdout: []byte("kept\n")}
 	}

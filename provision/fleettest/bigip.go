@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// BigIP is a simulated BIG-IP that drover configures: a routing shell that keeps what is entered,
-// and the sessions and routes that follow from it. Fleet.Save does not keep it.
+// BigIP is a simulated BIG-IP: a routing shell that stores its configuration and derives sessions
+// and routes from it. Fleet.Save does not include it.
 type BigIP struct {
 	Name, Address string
 	Machine       *hosttest.Host
@@ -24,7 +24,7 @@ type BigIP struct {
 // runningConfig is the file that holds a BIG-IP's configuration, a line for each statement.
 const runningConfig = "/config/zebos"
 
-// AddBigIP has a BIG-IP more in the inventory, on which no BGP runs yet.
+// AddBigIP adds a BIG-IP without a BGP configuration to the inventory.
 func (f *Fleet) AddBigIP(name, address string) *BigIP {
 	f.tb.Helper()
 	b := &BigIP{Name: name, Address: address, Machine: hosttest.New(f.tb, name), fleet: f}
@@ -36,7 +36,7 @@ func (f *Fleet) AddBigIP(name, address string) *BigIP {
 	return b
 }
 
-// hcl is its block of the inventory.
+// hcl returns the BIG-IP's block of the inventory.
 func (b *BigIP) hcl() string {
 	return fmt.Sprintf(`bigip %q {
   peer_address = %q
@@ -47,7 +47,7 @@ func (b *BigIP) hcl() string {
 `, b.Name, b.Address, b.Server.Port)
 }
 
-// Config is its configuration.
+// Config returns the statements of the running configuration.
 func (b *BigIP) Config() []string { return statements(b.Machine.State()) }
 
 func statements(s hosttest.State) []string {
@@ -72,11 +72,11 @@ func (b *BigIP) imish(s *hosttest.State, c hosttest.Call) host.Result {
 	case "show ip route bgp":
 		return host.Result{Stdout: []byte(b.routes(config))}
 	}
-	return notPlayed(c)
+	return notSimulated(c)
 }
 
-// enter is a configuration after statements were entered. Those of the BGP process are
-// indented, and come last.
+// enter returns config with the entered statements applied. The statements of the BGP process are
+// indented and come last.
 func enter(config []string, entered string) []string {
 	inside := ""
 	for line := range strings.Lines(entered) {
@@ -105,8 +105,8 @@ func enter(config []string, entered string) []string {
 	return config
 }
 
-// undone reports whether "no", entered before a statement, removes another one: with a neighbor or a
-// peer-group go all its settings, and the group's members.
+// undone reports whether the command "no …" removes the statement have. Removing a neighbor or a
+// peer-group also removes its settings and members.
 func undone(have, no []string) bool {
 	if no[0] == "neighbor" && len(no) > 2 && no[2] == "peer-group" {
 		return have[0] == "neighbor" && (have[1] == no[1] || len(have) == 4 && have[2] == "peer-group" && have[3] == no[1])
@@ -122,8 +122,7 @@ func sameSetting(have, now []string) bool {
 	return slices.Equal(have, now)
 }
 
-// peers are the hosts that a configuration has as neighbors, each with whether it has its session:
-// Calico runs there.
+// peers returns the hosts that are configured as neighbors, and which of their sessions are up.
 func (b *BigIP) peers(config []string) (all []*Host, up map[*Host]bool) {
 	up = map[*Host]bool{}
 	for _, h := range b.fleet.Machines() {
@@ -148,8 +147,8 @@ func (b *BigIP) neighbors(config []string) string {
 	return out.String()
 }
 
-// routes are those to the blocks of the hosts that have a session, and to services by way of the
-// nodes that no label excludes.
+// routes prints the routes to the pod blocks of all hosts with a session, and the service route via
+// each node that is not excluded from load balancing.
 func (b *BigIP) routes(config []string) string {
 	var out, services strings.Builder
 	_, up := b.peers(config)

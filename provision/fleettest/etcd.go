@@ -16,22 +16,21 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// etcds plays the etcd of a fleet: whom it has as members, and what becomes of those
-// that start. What they hold is not played, so a learner has caught up when it runs.
+// etcds simulates the membership of an etcd cluster. It stores no data, so a learner has caught up
+// as soon as it runs.
 type etcds struct {
 	fleet *Fleet
-	lead  atomic.Uint64 // who was told to lead; else it is the first that runs
+	lead  atomic.Uint64 // set by MoveLeader; by default the first running voter leads
 
 	mu      sync.Mutex
 	members []etcdMember
 	last    uint64
-	changes []string // of its members, in words
-	due     int      // how many changes there are yet until struck is called; 0: it is not
+	changes []string // descriptions of membership changes
+	due     int      // changes left until struck is called; 0 is never
 	struck  func()
 }
 
-// etcdMember is one member. host is the machine whose data is its own; nil before it
-// has any.
+// etcdMember is one member. host is the machine with its data, or nil before its first start.
 type etcdMember struct {
 	id      uint64
 	name    string
@@ -46,10 +45,10 @@ func member(address string, port int) string {
 	return "https://" + net.JoinHostPort(address, strconv.Itoa(port))
 }
 
-// StopEtcd has a host's etcd stop, and not come again by itself.
+// StopEtcd stops a host's etcd. It does not restart by itself.
 func (ms *machines) StopEtcd(name string) { ms.StopFormerEtcd(ms.Host(name)) }
 
-// StopFormerEtcd is StopEtcd for a machine that another may have the name of.
+// StopFormerEtcd is StopEtcd for a machine whose name may have been taken over; see Supplant.
 func (cp *controlPlane) StopFormerEtcd(h *Host) {
 	h.Machine.Edit(func(s *hosttest.State) {
 		u := s.Units[manifests.EtcdUnit]
@@ -59,8 +58,7 @@ func (cp *controlPlane) StopFormerEtcd(h *Host) {
 	h.etcdRuns.Store(false)
 }
 
-// holdsEtcd reports whether a host has data of an etcd. One of which another machine
-// has the name had some.
+// holdsEtcd reports whether a host has etcd data. It is true for a replaced machine.
 func (h *Host) holdsEtcd() (holds bool) {
 	if h == nil || h.gone.Load() {
 		return h != nil
@@ -69,16 +67,16 @@ func (h *Host) holdsEtcd() (holds bool) {
 	return holds
 }
 
-// begin plays an etcd's first moments. It is called while its machine is locked, so
-// nothing here may look at another one's.
+// begin simulates the start of etcd on a host. That machine's lock is held, so it must not access
+// other machines.
 func (e *etcds) begin(h *Host, s *hosttest.State) error {
 	err := e.start(h, s)
 	h.etcdRuns.Store(err == nil)
 	return err
 }
 
-// start has it be who it was, with data of its own, and else do what its environment
-// says, as far as the members agree.
+// start resumes a member that has data. Without data, it joins as its environment file says,
+// provided that the file matches the member list.
 func (e *etcds) start(h *Host, s *hosttest.State) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -96,9 +94,9 @@ func (e *etcds) start(h *Host, s *hosttest.State) error {
 		initial[peer] = name
 	}
 	if len(e.members) == 0 && strings.Contains(env, "ETCD_INITIAL_CLUSTER_STATE=new\n") {
-		e.found(initial)
+		e.bootstrap(initial)
 	}
-	// A disk that was full may have undone that it had begun.
+	// m.host may be h already, if a full disk has rolled back an earlier start.
 	own := slices.IndexFunc(e.members, func(m etcdMember) bool { return m.address == h.Address && (m.host == nil || m.host == h) })
 	if own < 0 {
 		return errors.New("it has no data, and is no member that has not begun")
@@ -112,8 +110,8 @@ func (e *etcds) start(h *Host, s *hosttest.State) error {
 	return s.MakeDirs(manifests.EtcdDataDir + "/member/wal")
 }
 
-// found makes the first members.
-func (e *etcds) found(initial map[string]string) {
+// bootstrap creates the initial members.
+func (e *etcds) bootstrap(initial map[string]string) {
 	for _, h := range e.fleet.Hosts[:e.fleet.conf.Masters] {
 		if name := initial[member(h.Address, manifests.EtcdPeerPort)]; name != "" {
 			e.last++
@@ -122,7 +120,7 @@ func (e *etcds) found(initial map[string]string) {
 	}
 }
 
-// quorum reports whether the voters that run are enough, and who leads then.
+// quorum returns the leader, and whether a majority of the voters is running.
 func (e *etcds) quorum(members []etcdMember) (leader uint64, ok bool) {
 	voters, run := 0, 0
 	for _, m := range members {
@@ -146,7 +144,7 @@ func (e *etcds) list() []etcdMember {
 	return slices.Clone(e.members)
 }
 
-// EtcdMembers are etcd's members: NAME, of a learner "NAME (learner)".
+// EtcdMembers returns the sorted member names. Learners appear as "NAME (learner)".
 func (cp *controlPlane) EtcdMembers() []string {
 	var out []string
 	for _, m := range cp.etcds.list() {
@@ -160,15 +158,15 @@ func (cp *controlPlane) EtcdMembers() []string {
 	return out
 }
 
-// EtcdChanges are the changes that etcd's members have had, in words.
+// EtcdChanges describes the membership changes so far.
 func (cp *controlPlane) EtcdChanges() []string {
 	cp.etcds.mu.Lock()
 	defer cp.etcds.mu.Unlock()
 	return slices.Clone(cp.etcds.changes)
 }
 
-// StrikeEtcd has something happen when the n-th change of etcd's members from now on
-// has taken effect, of which nobody is told then.
+// StrikeEtcd calls do after the n-th membership change from now has taken effect. The client gets
+// no response to that change.
 func (cp *controlPlane) StrikeEtcd(n int, do func()) {
 	cp.etcds.mu.Lock()
 	defer cp.etcds.mu.Unlock()

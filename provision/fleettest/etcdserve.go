@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 )
 
-// etcd is one master's etcd as it serves clients.
+// etcd is the gRPC server of one member.
 type etcd struct {
 	pb.UnimplementedClusterServer
 	pb.UnimplementedMaintenanceServer
@@ -24,7 +24,7 @@ type etcd struct {
 	host *Host
 }
 
-// newEtcd is a member as it serves clients.
+// newEtcd returns the handler of a member's client port: gRPC and the health endpoint.
 func newEtcd(f *Fleet, h *Host) http.Handler {
 	calls, one := grpc.NewServer(), &etcd{etcds: f.etcds, host: h}
 	pb.RegisterClusterServer(calls, one)
@@ -53,7 +53,7 @@ func (e *etcd) header() *pb.ResponseHeader {
 	return h
 }
 
-// learner reports whether this member is one, which takes no part.
+// learner reports whether this member is a learner.
 func (e *etcd) learner() bool {
 	return slices.ContainsFunc(e.list(), func(m etcdMember) bool { return m.host == e.host && m.learner })
 }
@@ -75,7 +75,7 @@ func (e *etcd) MemberList(context.Context, *pb.MemberListRequest) (*pb.MemberLis
 	return out, nil
 }
 
-// Status tells how this member is.
+// Status returns this member's status.
 func (e *etcd) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
 	leader, ok := e.quorum(e.list())
 	if !ok {
@@ -84,7 +84,7 @@ func (e *etcd) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, e
 	return &pb.StatusResponse{Header: e.header(), Version: "3.6.16", DbSize: 1 << 20, Leader: leader, RaftTerm: 2, RaftIndex: 9, RaftAppliedIndex: 9, IsLearner: e.learner()}, nil
 }
 
-// Range reads nothing, through the quorum.
+// Range simulates a linearizable read: it needs a quorum, and returns no keys.
 func (e *etcd) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error) {
 	if _, ok := e.quorum(e.list()); !ok {
 		return nil, rpctypes.ErrGRPCTimeout
@@ -92,7 +92,7 @@ func (e *etcd) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, erro
 	return &pb.RangeResponse{Header: e.header()}, nil
 }
 
-// change does something to the members, if they are and stay a quorum.
+// change applies a membership change. It needs a quorum, and fails the test if it loses it.
 func (e *etcd) change(ctx context.Context, what string, do func(members []etcdMember) ([]etcdMember, error)) error {
 	strike, err := e.changed(what, do)
 	if strike != nil {
@@ -128,7 +128,7 @@ func (e *etcd) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (*pb.Membe
 	return &pb.MemberAddResponse{Header: e.header(), Member: &pb.Member{ID: id, PeerURLs: r.PeerURLs, IsLearner: true}}, nil
 }
 
-// MemberPromote gives a learner that runs its vote.
+// MemberPromote makes a running learner a voter.
 func (e *etcd) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) (*pb.MemberPromoteResponse, error) {
 	return &pb.MemberPromoteResponse{Header: e.header()}, e.change(ctx, fmt.Sprint("promote ", e.name(r.ID)), func(members []etcdMember) ([]etcdMember, error) {
 		i := slices.IndexFunc(members, func(m etcdMember) bool { return m.id == r.ID })
@@ -145,7 +145,7 @@ func (e *etcd) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) (*
 	})
 }
 
-// MoveLeader has another member lead. Only the one that leads can do that.
+// MoveLeader transfers leadership. Only the leader accepts it.
 func (e *etcd) MoveLeader(_ context.Context, r *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
 	header := e.header()
 	e.mu.Lock()
@@ -162,8 +162,7 @@ func (e *etcd) MoveLeader(_ context.Context, r *pb.MoveLeaderRequest) (*pb.MoveL
 	return &pb.MoveLeaderResponse{Header: header}, nil
 }
 
-// MemberRemove takes a member away, whose etcd ends then. No drover removes one that
-// leads.
+// MemberRemove removes a member and stops it. Removing the leader fails the test.
 func (e *etcd) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (*pb.MemberRemoveResponse, error) {
 	return &pb.MemberRemoveResponse{Header: e.header()}, e.change(ctx, fmt.Sprint("remove ", e.name(r.ID)), func(members []etcdMember) ([]etcdMember, error) {
 		i := slices.IndexFunc(members, func(m etcdMember) bool { return m.id == r.ID })

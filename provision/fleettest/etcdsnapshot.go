@@ -9,13 +9,13 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// snapshotDir is where masters keep snapshots: of runs, not of the cluster.
+// snapshotDir is where masters store etcd snapshots.
 const snapshotDir = "/var/lib/drover/etcd-snapshots"
 
-// snapshot plays a snapshot of a master's etcd.
+// snapshot simulates a snapshot of a master's etcd.
 func (h *Host) snapshot(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 9 || c.Argv[1] != snapshotDir {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	if !s.Units[manifests.EtcdUnit].Active {
 		return host.Result{Exit: 1, Stderr: []byte("its etcd is not part of a quorum: connection refused\n")}
@@ -31,7 +31,7 @@ func (h *Host) snapshot(s *hosttest.State, c hosttest.Call) host.Result {
 		len(content), digest(content))}
 }
 
-// readSnapshot plays the reading of a piece of one.
+// readSnapshot simulates reading a snapshot from an offset.
 func readSnapshot(s *hosttest.State, c hosttest.Call) host.Result {
 	at, err := strconv.Atoi(c.Argv[2])
 	f, there := s.Files[c.Argv[1]]

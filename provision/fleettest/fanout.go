@@ -12,24 +12,24 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// copies are the releases that a host hands on: "/NONCE/DIGEST", as in their URLs.
+// copies are the releases that a host serves to other hosts, by URL path: "/NONCE/DIGEST".
 type copies struct {
-	// Rotten is whether what it hands on is not what it got.
-	rotten atomic.Bool
-	handed atomic.Int64
+	// corrupt means that the served copies have wrong digests.
+	corrupt atomic.Bool
+	served  atomic.Int64
 
 	mu   sync.Mutex
 	have map[string]bool
 }
 
-// Rot has the host hand on wrong copies from now on.
-func (c *copies) Rot() { c.rotten.Store(true) }
+// CorruptCopies makes the host serve corrupt copies from now on.
+func (c *copies) CorruptCopies() { c.corrupt.Store(true) }
 
-// Handed is how many copies it has handed on, right or wrong.
-func (c *copies) Handed() int64 { return c.handed.Load() }
+// CopiesServed returns how many downloads the host has served, corrupt or not.
+func (c *copies) CopiesServed() int64 { return c.served.Load() }
 
-// Keeps is how many copies it has for others.
-func (c *copies) Keeps() int {
+// CopiesKept returns how many releases the host offers.
+func (c *copies) CopiesKept() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.have)
@@ -50,7 +50,7 @@ func (c *copies) has(name string) bool {
 	return c.have[name]
 }
 
-// end plays the end of a distribution.
+// end simulates the end of a distribution.
 func (c *copies) end(*hosttest.State, hosttest.Call) host.Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -58,13 +58,13 @@ func (c *copies) end(*hosttest.State, hosttest.Call) host.Result {
 	return host.Result{}
 }
 
-// install plays an installation, wherever the release comes from, and the serving of
-// what it leaves for others.
+// install simulates installing a release from the mirror, an upload or another host, and then
+// offering it to other hosts.
 func (h *Host) install(s *hosttest.State, script string) host.Result {
 	dir, sum := between(script, "mkdir -p ", "\n"), between(script, `if [ "$sum" != `, " ]")
-	if from, ok := handedOn(script); ok {
+	if from, ok := peerURL(script); ok {
 		delete(s.Files, path.Join(dir, ".sent"))
-		if res := h.fleet.handOn(from, sum); res.Exit != 0 {
+		if res := h.fleet.downloadFromPeer(from, sum); res.Exit != 0 {
 			return res
 		}
 	} else if strings.Contains(script, "\nmv -T ../.sent .download\n") {
@@ -83,8 +83,8 @@ func (h *Host) install(s *hosttest.State, script string) host.Result {
 	return res
 }
 
-// handedOn is the URL of another host's copy.
-func handedOn(script string) (*url.URL, bool) {
+// peerURL returns the URL if the script downloads from another host.
+func peerURL(script string) (*url.URL, bool) {
 	if !strings.Contains(script, "\ncurl --fail --silent --show-error --noproxy '*' ") {
 		return nil, false
 	}
@@ -92,14 +92,14 @@ func handedOn(script string) (*url.URL, bool) {
 	return u, err == nil
 }
 
-// handOn has a host hand on what it has, if it is that.
-func (ms *machines) handOn(from *url.URL, sum string) host.Result {
+// downloadFromPeer simulates the download of a release from another host.
+func (ms *machines) downloadFromPeer(from *url.URL, sum string) host.Result {
 	for _, h := range ms.Hosts {
 		if h.Address != from.Hostname() || !h.copies.has(from.Path) || path.Base(from.Path) != sum {
 			continue
 		}
-		h.copies.handed.Add(1)
-		if h.copies.rotten.Load() {
+		h.copies.served.Add(1)
+		if h.copies.corrupt.Load() {
 			return host.Result{Exit: 65, Stderr: fmt.Appendf(nil, "the copy of this file on %s has digest sha256:another", h.Name)}
 		}
 		return host.Result{}
@@ -107,7 +107,7 @@ func (ms *machines) handOn(from *url.URL, sum string) host.Result {
 	return host.Result{Exit: 69, Stderr: fmt.Appendf(nil, "curl: (22) The requested URL returned error: 404: %s", from)}
 }
 
-// between is a script's word between two others.
+// between returns the unquoted text between two markers in a script.
 func between(script, before, after string) string {
 	_, rest, _ := strings.Cut(script, before)
 	word, _, _ := strings.Cut(rest, after)

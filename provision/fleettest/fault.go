@@ -9,7 +9,7 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// Saved is all that a fleet holds at a moment.
+// Saved is a snapshot of a fleet.
 type Saved struct {
 	hosts   []savedHost
 	objects map[kind]map[string]object
@@ -23,7 +23,7 @@ type savedHost struct {
 	etcdRuns, wiped      bool
 }
 
-// Save keeps what the fleet holds.
+// Save takes a snapshot of the hosts, the API objects and the etcd members.
 func (ms *machines) Save() Saved {
 	var s Saved
 	for _, h := range ms.Machines() {
@@ -36,8 +36,8 @@ func (ms *machines) Save() Saved {
 	return s
 }
 
-// Restore makes the fleet hold what it held, to which nothing was done since. What
-// is still at work on it ends first: no drover may run.
+// Restore resets the fleet to a snapshot, and clears its faults and recorded operations. No drover
+// may be running.
 func (ms *machines) Restore(s Saved) {
 	ms.api.close()
 	for i, h := range ms.Machines() {
@@ -60,14 +60,14 @@ func (ms *machines) Restore(s Saved) {
 	ms.api.writes, ms.api.fault = 0, hosttest.Fault{}
 }
 
-// Machines are all that run, the inventory's first.
+// Machines returns the hosts of the inventory, followed by supplanted machines.
 func (ms *machines) Machines() []*Host {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	return slices.Concat(ms.Hosts, ms.supplanted)
 }
 
-// cloned are the same objects, in maps of their own.
+// cloned copies the maps but shares the objects.
 func cloned(objects map[kind]map[string]object) map[kind]map[string]object {
 	out := maps.Clone(objects)
 	for k, named := range out {
@@ -76,17 +76,16 @@ func cloned(objects map[kind]map[string]object) map[kind]map[string]object {
 	return out
 }
 
-// Writes is how many requests to change something the API has had since the fleet
-// was restored.
+// Writes returns the number of write requests to the API since the last Restore.
 func (cp *controlPlane) Writes() int {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
 	return cp.api.writes
 }
 
-// InjectWrite makes something go wrong with the N-th request from now on to change
-// something of the API, or with the first that matches: METHOD PATH. A fault that
-// breaks connections breaks those to all masters: they carry the requests.
+// InjectWrite injects a fault into the N-th write request from now, or into the first whose "METHOD
+// PATH" matches. A fault that cuts connections cuts SSH to all masters, because requests are
+// tunneled through them.
 func (cp *controlPlane) InjectWrite(fault hosttest.Fault) {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
@@ -96,29 +95,29 @@ func (cp *controlPlane) InjectWrite(fault hosttest.Fault) {
 	cp.api.fault = fault
 }
 
-// DeadWebhook has the API answer changes of the objects whose path holds this, tried ones too,
-// as where a webhook that is asked about them is dead; "" ends that.
+// DeadWebhook simulates an unreachable admission webhook for patches, including dry runs, whose URL
+// contains path. "" turns it off.
 func (cp *controlPlane) DeadWebhook(path string) {
 	if cp.api.webhook.Store(nil); path != "" {
 		cp.api.webhook.Store(&path)
 	}
 }
 
-// Watch has somebody told of each request to the API, METHOD PATH, before it is answered:
-// the moment for something to happen meanwhile.
-func (cp *controlPlane) Watch(told func(request string)) { cp.api.watcher.Store(&told) }
+// Watch registers a function that is called with "METHOD PATH" before each API request is handled.
+// Tests use it to provoke races.
+func (cp *controlPlane) Watch(notify func(request string)) { cp.api.watcher.Store(&notify) }
 
-// Mend has nothing go wrong any more, on hosts and with the API.
-func (ms *machines) Mend() {
+// ClearFaults removes all pending faults of the hosts and the API.
+func (ms *machines) ClearFaults() {
 	for _, h := range ms.Hosts {
-		h.Machine.Mend()
+		h.Machine.ClearFaults()
 	}
 	ms.api.mu.Lock()
 	defer ms.api.mu.Unlock()
 	ms.api.fault = hosttest.Fault{}
 }
 
-// due is what goes wrong with a request, if it is one to change something.
+// due counts a write request and returns its fault, if any.
 func (a *api) due(r *http.Request) hosttest.Fault {
 	if r.Method == http.MethodGet || r.URL.Query().Get("dryRun") != "" {
 		return hosttest.Fault{}
@@ -134,7 +133,7 @@ func (a *api) due(r *http.Request) hosttest.Fault {
 	return fault
 }
 
-// strike has something go wrong with a request.
+// strike applies a fault to a request.
 func (a *api) strike(fault hosttest.Fault, w http.ResponseWriter, r *http.Request) {
 	if fault.Struck != nil {
 		fault.Struck()
@@ -143,7 +142,7 @@ func (a *api) strike(fault hosttest.Fault, w http.ResponseWriter, r *http.Reques
 	switch fault.Do {
 	case hosttest.Fail:
 		code, answer := failure(http.StatusInternalServerError, "InternalError", "fleettest: on purpose")
-		say(w, code, answer)
+		respond(w, code, answer)
 		return
 	case hosttest.Reboot:
 		for _, h := range masters {
@@ -158,14 +157,14 @@ func (a *api) strike(fault hosttest.Fault, w http.ResponseWriter, r *http.Reques
 	<-r.Context().Done()
 }
 
-// RefuseAPI has a master's API server refuse connections, though its unit runs.
+// RefuseAPI makes a master's API server refuse connections, although its unit is active.
 func (ms *machines) RefuseAPI(master string) {
 	h := ms.Host(master)
 	h.serves.Store(false)
 	ms.api.forget(h.Address)
 }
 
-// StopAPI has a host's API server answer no more. What was asked there is cut off.
+// StopAPI is like RefuseAPI, but does not wait for running requests to be cut off.
 func (ms *machines) StopAPI(name string) {
 	h := ms.Host(name)
 	h.serves.Store(false)

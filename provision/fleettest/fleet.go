@@ -28,24 +28,24 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// Config is what a fleet is like.
+// Config describes a fleet.
 type Config struct {
 	Masters, Nodes int
 	Latency        time.Duration // of a round trip
 	Bandwidth      int64         // of each host, in bytes a second; 0 is no limit
-	// Host changes one host's part of it, by its name; may be nil.
+	// Host adjusts the SSH server of each host. It may be nil.
 	Host func(name string, c *hosttest.Config)
 }
 
-// Fleet is simulated hosts, with an inventory of them for the real binary.
+// Fleet is a set of simulated hosts, with an inventory for the real drover binary.
 type Fleet struct {
-	Dir  string // with the inventory
-	Home string // of the operator
+	Dir  string // contains the inventory
+	Home string // $HOME of the drover process
 	machines
 	BigIPs  []*BigIP
-	KeyFile string // that lets root in
-	// Settings are more of the inventory, and Artifacts attributes of that block, which
-	// the next Add writes.
+	KeyFile string // the SSH key for root
+	// Settings is extra HCL for the inventory, and Artifacts for its artifacts block. The next Add
+	// writes them.
 	Settings, Artifacts string
 	// BrokenRelease is a program with a version that does not run: "kubelet 1.37.3".
 	BrokenRelease string
@@ -56,8 +56,8 @@ type Fleet struct {
 	known  []byte
 	mirror string
 	// dropped are hosts that the inventory does not name any more.
-	dropped []string
-	ways    []string // of ssh_config, to machines that the inventory does not have
+	dropped   []string
+	sshConfig []string // ssh_config entries for machines that are not in the inventory
 
 }
 
@@ -69,7 +69,7 @@ type machines struct {
 	muted      atomic.Pointer[func()]
 	mu         sync.Mutex
 	byName     map[string]*Host
-	supplanted []*Host // that run on, and another machine has the name of
+	supplanted []*Host // still running after another machine took their name
 }
 
 // controlPlane is the simulated Kubernetes API and etcd cluster.
@@ -78,8 +78,7 @@ type controlPlane struct {
 	etcds *etcds
 }
 
-// New makes a fleet of bare hosts, with the digests locked of what they are to
-// install. binary is the drover to do that with.
+// New creates a fleet of empty hosts, and runs `artifacts lock` with the given drover binary.
 func New(tb testing.TB, binary string, conf Config) *Fleet {
 	tb.Helper()
 	f := &Fleet{Dir: tb.TempDir(), Home: tb.TempDir(), tb: tb, conf: conf, machines: machines{byName: map[string]*Host{}}}
@@ -104,7 +103,7 @@ func New(tb testing.TB, binary string, conf Config) *Fleet {
 		}
 		sum := sha256.Sum256([]byte(r.URL.Path))
 		images.Store("sha256:"+hex.EncodeToString(sum[:]), r.URL.Path)
-		fmt.Fprint(w, r.URL.Path) // each release is another, and each image
+		fmt.Fprint(w, r.URL.Path) // gives each release and image its own digest
 	}))
 	tb.Cleanup(mirror.Close)
 	f.mirror = mirror.URL
@@ -118,7 +117,7 @@ func New(tb testing.TB, binary string, conf Config) *Fleet {
 	return f
 }
 
-// Add has more nodes in the inventory, bare.
+// Add adds empty nodes to the inventory.
 func (f *Fleet) Add(nodes int) {
 	f.tb.Helper()
 	for range nodes {
@@ -128,7 +127,7 @@ func (f *Fleet) Add(nodes int) {
 	f.save()
 }
 
-// AddMasters has more masters in the inventory, bare.
+// AddMasters adds empty masters to the inventory.
 func (f *Fleet) AddMasters(masters int) {
 	f.tb.Helper()
 	for range masters {
@@ -143,45 +142,43 @@ func (f *Fleet) AddMasters(masters int) {
 	f.save()
 }
 
-// Replace puts another machine, bare, in the place of one: with its name and its
-// address. The one that there was is gone.
+// Replace destroys a machine and creates an empty one with the same name and address.
 func (f *Fleet) Replace(name string) {
 	f.tb.Helper()
 	old := f.Host(name)
 	f.api.forget(old.Address)
 	old.gone.Store(true)
 	old.Server.CutAll()
-	if !old.Master { // its kubelet is not heard of any more
+	if !old.Master { // its heartbeats stop
 		old.dead.Store(old.joined.Swap(false))
 	}
-	f.instead(old, old.Address)
+	f.replaceHost(old, old.Address)
 }
 
-// Supplant puts another machine, bare, in the place of one: with its name, at another
-// address. The one that there was is as it was, at the address that it has, where the
-// operator's ssh_config knows the way to it; it is returned.
+// Supplant gives a host's name to an empty machine at another address. It returns the old machine,
+// which keeps running and stays reachable through ssh_config.
 func (f *Fleet) Supplant(name, address string) *Host {
 	f.tb.Helper()
 	old := f.Host(name)
 	f.mu.Lock()
 	f.supplanted = append(f.supplanted, old)
 	f.mu.Unlock()
-	f.way(old)
-	f.instead(old, address)
+	f.addSSHConfig(old)
+	f.replaceHost(old, address)
 	return old
 }
 
-// way has the operator's ssh_config know the way to a machine by its address.
-func (f *Fleet) way(h *Host) {
-	f.ways = append(f.ways, fmt.Sprintf("Host %s\n  Port %d\n", h.Address, h.Server.Port))
+// addSSHConfig makes a machine reachable by its address.
+func (f *Fleet) addSSHConfig(h *Host) {
+	f.sshConfig = append(f.sshConfig, fmt.Sprintf("Host %s\n  Port %d\n", h.Address, h.Server.Port))
 }
 
-// PowerOffFormer ends a machine that another has the name of, as Supplant returned it. Its
-// Node says after a while that its kubelet is not heard of.
+// PowerOffFormer powers off a machine that Supplant returned. Its Node's Ready condition becomes
+// Unknown.
 func (cp *controlPlane) PowerOffFormer(old *Host) {
 	old.joined.Store(false)
 	old.Server.Vanish(true)
-	old.ends()
+	old.stopControlPlane()
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
 	if o := cp.api.objects[nodes]["/"+old.Name]; o != nil {
@@ -193,9 +190,9 @@ func (cp *controlPlane) PowerOffFormer(old *Host) {
 	}
 }
 
-func (f *Fleet) instead(old *Host, address string) {
+func (f *Fleet) replaceHost(old *Host, address string) {
 	name := old.Name
-	f.api.spoke(name)
+	f.api.freezeStatus(name)
 	f.mu.Lock()
 	i := slices.Index(f.Hosts, old)
 	f.mu.Unlock()
@@ -209,33 +206,33 @@ func (f *Fleet) instead(old *Host, address string) {
 	f.save()
 }
 
-// Host is one of them.
+// Host returns the host with this name, or nil.
 func (ms *machines) Host(name string) *Host {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	return ms.byName[name]
 }
 
-// Command is a drover of the operator's.
+// Command returns a drover command that uses the fleet's inventory and home directory.
 func (f *Fleet) Command(binary string, args ...string) *exec.Cmd {
 	c := exec.Command(binary, args...)
 	c.Env = []string{"HOME=" + f.Home, "PATH=" + os.Getenv("PATH"), "DROVER_INVENTORY=" + filepath.Join(f.Dir, "inventory.hcl")}
 	return c
 }
 
-// Forget empties every host's record of what was done there.
+// Forget clears the recorded operations of all hosts.
 func (ms *machines) Forget() {
 	for _, h := range ms.Hosts {
 		h.Machine.Forget()
 	}
 }
 
-// RoundTrips is how often each host was waited for so far.
+// RoundTrips returns the number of network round trips so far, by host.
 func (f *Fleet) RoundTrips() []int64 {
 	return each(f, func(h *Host) int64 { return h.Server.RoundTrips() })
 }
 
-// Connections is how many were made to each host so far.
+// Connections returns the number of SSH connections so far, by host.
 func (f *Fleet) Connections() []int {
 	return each(f, func(h *Host) int { return h.Server.Connections() })
 }
@@ -248,7 +245,7 @@ func each[T any](f *Fleet, of func(*Host) T) []T {
 	return out
 }
 
-// Requests is how many the API has had so far.
+// Requests returns the number of API requests so far.
 func (cp *controlPlane) Requests() int64 { return cp.api.requests.Load() }
 
 func (f *Fleet) add(name, address string, master bool) {
@@ -259,7 +256,7 @@ func (f *Fleet) add(name, address string, master bool) {
 	f.know(h.Server)
 }
 
-// know has the operator know a server's keys.
+// know adds a server's host keys to known_hosts.
 func (f *Fleet) know(s *hosttest.Server) {
 	known, err := os.ReadFile(s.KnownHosts)
 	if err != nil {
@@ -294,7 +291,7 @@ ssh {
   identity_file = %q
 }
 %s`, strings.TrimSuffix(masters.String(), ", "), f.mirror, strings.TrimPrefix(f.mirror, "http://"), f.Artifacts, f.KeyFile, f.Settings)
-	if len(f.Hosts) > 100 { // what a mesh of them costs is not played
+	if len(f.Hosts) > 100 { // a simulated BGP mesh has no size limit
 		hcl.WriteString("capacity {\n  threshold \"mesh-size\" {\n    warn = 9999\n    fail = 9999\n  }\n}\n")
 	}
 	for _, h := range f.Hosts {
@@ -312,8 +309,8 @@ ssh {
 	}
 	f.write(filepath.Join(f.Dir, "inventory.hcl"), []byte(hcl.String()))
 	f.write(filepath.Join(f.Dir, "known_hosts"), f.known)
-	// No machine may have a loopback address; the operator's own ssh_config may.
-	f.write(filepath.Join(f.Home, ".ssh", "config"), []byte("HostName 127.0.0.1\n"+strings.Join(f.ways, "")))
+	// The inventory rejects loopback addresses, so ssh_config redirects all hosts there.
+	f.write(filepath.Join(f.Home, ".ssh", "config"), []byte("HostName 127.0.0.1\n"+strings.Join(f.sshConfig, "")))
 }
 
 func (f *Fleet) write(name string, content []byte) {
@@ -341,8 +338,8 @@ func (f *Fleet) makeKey() error {
 	return err
 }
 
-// calicoManifest is the release's that the unit tests keep, in the module that a test runs in:
-// a binary that was compiled with -trimpath does not know where its source was.
+// calicoManifest reads Calico's release manifest from testdata. It searches upwards for the module
+// root, because a binary built with -trimpath does not know its source directory.
 func calicoManifest() ([]byte, error) {
 	top, err := os.Getwd()
 	if err != nil {

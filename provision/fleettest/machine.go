@@ -32,11 +32,11 @@ type Host struct {
 	Machine       *hosttest.Host
 	Server        *hosttest.Server
 
-	// Swap says how much swap is on, in KiB, which a kubelet does not bear.
+	// Swap is the active swap space in KiB. A kubelet does not start with swap.
 	Swap atomic.Int64
 
-	generation int    // how many machines have had its name before
-	former     string // the UID of the Node that the one before was
+	generation int    // number of earlier machines with this name
+	former     string // the UID of the previous machine's Node
 
 	fleet *Fleet
 	status
@@ -48,19 +48,19 @@ type Host struct {
 
 // status is what a simulated host and its services are doing.
 type status struct {
-	etcdRuns  atomic.Bool  // its etcd is up
-	joined    atomic.Bool  // its kubelet runs and has its certificate
-	serves    atomic.Bool  // its API server runs
-	gone      atomic.Bool  // another machine is in its place
-	listens   atomic.Bool  // for the time of a preflight
-	dead      atomic.Bool  // it had joined, and has lost its power
-	wiped     atomic.Bool  // it had joined, and was reset: its Node says what it has said
-	complains atomic.Bool  // its kubelet says that it is not Ready
-	spoke     atomic.Int64 // how often its kubelet was started, which it then tells the API
-	late      atomic.Int32 // how often it is still found to have no routes to others' pods
+	etcdRuns   atomic.Bool  // its etcd is up
+	joined     atomic.Bool  // its kubelet runs and has its certificate
+	serves     atomic.Bool  // its API server runs
+	gone       atomic.Bool  // it was replaced by another machine
+	listens    atomic.Bool  // the preflight listener is running
+	dead       atomic.Bool  // it had joined, and has lost its power
+	wiped      atomic.Bool  // it had joined and was reset; its Node still exists
+	notReady   atomic.Bool  // its kubelet reports NotReady
+	heartbeats atomic.Int64 // counts kubelet starts; used as the heartbeat time
+	late       atomic.Int32 // number of queries that still find no routes to other nodes' pods
 }
 
-// What every simulated machine has.
+// The hardware of every simulated machine.
 const (
 	cores     = 4
 	memoryKiB = 8_000_000
@@ -75,12 +75,12 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.HandleScript("# drover measure", h.measured)
 	m.HandleScript("# drover bundle", bundle)
 	m.HandleScript("# drover trust", bundle)
-	m.HandleScript("# drover puppet look", h.puppetLooked)
-	m.HandleScript("# drover puppet hold", h.puppetHeld)
-	m.Handle("drover-puppet-release", puppetReleased)
+	m.HandleScript("# drover puppet look", h.puppetProbe)
+	m.HandleScript("# drover puppet hold", h.puppetDisable)
+	m.Handle("drover-puppet-release", puppetEnable)
 	m.Handle("drover-fact-changing", factChanging)
 	m.HandleScript("# drover bird", h.bird)
-	// No journal, and nobody on the ports.
+	// An empty journal and no listening ports.
 	m.HandleScript("# drover evidence", func(*hosttest.State, hosttest.Call) host.Result {
 		return host.Result{Stdout: []byte("@@drover-evidence@@ journal\n@@drover-evidence@@ listeners\n@@drover-evidence@@ end\n")}
 	})
@@ -103,8 +103,8 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 		}
 		return host.Result{}
 	})
-	m.HandleScript("drover() {", h.deed)
-	// What sh does when the connection is lost before any of its script has come.
+	m.HandleScript("drover() {", h.wrappedScript)
+	// sh gets an empty script if the connection is lost before the script arrives.
 	m.HandleScript("", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("systemctl", h.systemctl)
 	m.Handle("journalctl", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
@@ -129,11 +129,11 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	return h
 }
 
-// Dump is all that the host holds, as text.
+// Dump returns the host's complete state as text.
 func (h *Host) Dump() string { return h.Machine.State().Dump() }
 
-// tunnel reaches a master's API or etcd, or whatever listens on a host: of that no
-// more is played than that it is there.
+// tunnel handles SSH port forwarding. It connects to a master's API server or etcd; other addresses
+// accept the connection and close it.
 func (f *Fleet) tunnel(ctx context.Context, addr string) (net.Conn, error) {
 	to, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -151,7 +151,7 @@ func (f *Fleet) tunnel(ctx context.Context, addr string) (net.Conn, error) {
 			return conn, err
 		}
 	}
-	if f.speechless(to) {
+	if f.podUnreachable(to) {
 		return nil, errNoAnswer
 	}
 	near, far := net.Pipe()
@@ -159,7 +159,7 @@ func (f *Fleet) tunnel(ctx context.Context, addr string) (net.Conn, error) {
 	return near, nil
 }
 
-// bundle plays the scripts that read the cluster's keys, or have something signed with them.
+// bundle simulates the scripts that read the cluster's keys or sign with them.
 func bundle(s *hosttest.State, c hosttest.Call) host.Result {
 	var out strings.Builder
 	for line := range strings.Lines(string(c.Stdin)) {
@@ -177,8 +177,8 @@ func bundle(s *hosttest.State, c hosttest.Call) host.Result {
 	return host.Result{Stdout: []byte(out.String())}
 }
 
-// signed is what openssl makes of a text with a key, both in the forms of the script; "" when
-// there is none.
+// signed simulates openssl: it signs base64 text with a PEM key and returns the signature in
+// base64, or "" on any error.
 func signed(text, key string) string {
 	content, err := base64.StdEncoding.DecodeString(text)
 	block, _ := pem.Decode([]byte(key))
@@ -197,7 +197,7 @@ func signed(text, key string) string {
 	return base64.StdEncoding.EncodeToString(signature)
 }
 
-// surveyed plays the survey of a host on which nothing stands in the way.
+// surveyed simulates gathering facts on a host that passes preflight.
 func (h *Host) surveyed(s *hosttest.State, _ hosttest.Call) host.Result {
 	var out, disks strings.Builder
 	for path, device := range map[string]string{"/": "sda", "/var": "sda", "/opt": "sda", "/var/lib/kubelet": "sda", "/var/lib/containerd": "sda", "/var/lib/etcd": "sdb"} {
@@ -227,8 +227,8 @@ func (h *Host) surveyed(s *hosttest.State, _ hosttest.Call) host.Result {
 	return host.Result{Stdout: []byte(out.String())}
 }
 
-// measured plays a measurement: of a disk that takes 2 ms for a write, and a network on
-// which everybody is 0.3 ms away. Where etcd runs, its disk is left alone.
+// measured simulates measurements: 2 ms for a disk write and 0.3 ms for a ping. The disk of a
+// running etcd is skipped unless the script forces it.
 func (h *Host) measured(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	var out strings.Builder
@@ -250,8 +250,9 @@ func (h *Host) measured(s *hosttest.State, c hosttest.Call) host.Result {
 	return host.Result{Stdout: []byte(out.String())}
 }
 
-// deed plays the scripts that are run only when all of them has come.
-func (h *Host) deed(s *hosttest.State, c hosttest.Call) host.Result {
+// wrappedScript simulates the scripts that are wrapped in a shell function, so that a truncated one
+// does nothing.
+func (h *Host) wrappedScript(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	if !strings.HasSuffix(script, "\n}\ndrover\n") {
 		return host.Result{Exit: 2, Stderr: []byte("sh: Syntax error: end of file unexpected\n")}
@@ -268,10 +269,11 @@ func (h *Host) deed(s *hosttest.State, c hosttest.Call) host.Result {
 		name, _, _ = strings.Cut(name, "\n")
 		return h.startNoted(s, name, script)
 	}
-	return notPlayed(c)
+	return notSimulated(c)
 }
 
-// startNoted plays a start and, where its script has that, the note of what it was made with.
+// startNoted simulates starting a unit and, if the script does so, recording the digest of its
+// inputs.
 func (h *Host) startNoted(s *hosttest.State, unit, script string) host.Result {
 	if begun := between(script, `    echo "`, "\n"); begun != "" {
 		return h.startBegun(s, unit, begun, strings.Contains(script, "\n  echo kept\n"))
@@ -287,11 +289,11 @@ func (h *Host) startNoted(s *hosttest.State, unit, script string) host.Result {
 	return host.Result{Stdout: []byte("noted\n")}
 }
 
-func notPlayed(c hosttest.Call) host.Result {
-	return host.Result{Exit: 64, Stderr: fmt.Appendf(nil, "fleettest: %q is not played; add it\n%s", c.Argv, c.Stdin)}
+func notSimulated(c hosttest.Call) host.Result {
+	return host.Result{Exit: 64, Stderr: fmt.Appendf(nil, "fleettest: %q is not simulated; add it\n%s", c.Argv, c.Stdin)}
 }
 
-// artifact plays an installation: of what is in a release only its name is known.
+// artifact simulates installing a release, which consists of one placeholder file.
 func artifact(s *hosttest.State, script string) host.Result {
 	dir, sum, version := between(script, "mkdir -p ", "\n"), between(script, `if [ "$sum" != `, " ]"), between(script, "\nmv .partial ", "\n")
 	if dir == "" || len(sum) != 64 || version == "" {
@@ -315,10 +317,10 @@ func artifact(s *hosttest.State, script string) host.Result {
 	return host.Result{}
 }
 
-// stamp is what tells that a file is as it was.
+// stamp returns the size and modification time of a file, by which drover detects changes.
 func stamp(f hosttest.File) string { return fmt.Sprintf("%d.%d", len(f.Content), f.Mtime.Unix()) }
 
-// start plays a unit's enabling and start, and what the program then does.
+// start simulates enabling and starting a unit, and the effects of its program.
 func (h *Host) start(s *hosttest.State, unit string, enable bool) host.Result {
 	if _, there := s.Files[manifests.UnitDir+"/"+unit]; !there {
 		return host.Result{Exit: 1, Stderr: []byte("Failed to enable unit: Unit file " + unit + " does not exist.\n")}
@@ -341,7 +343,7 @@ func (h *Host) start(s *hosttest.State, unit string, enable bool) host.Result {
 	case manifests.APIServerUnit:
 		h.serves.Store(true)
 	case manifests.KubeletUnit:
-		h.spoke.Add(1)
+		h.heartbeats.Add(1)
 		if _, has := s.Files[manifests.KubeletPKIDir+"/kubelet-client-current.pem"]; has {
 			h.joined.Store(true)
 			h.wiped.Store(false)
@@ -350,10 +352,10 @@ func (h *Host) start(s *hosttest.State, unit string, enable bool) host.Result {
 	return host.Result{}
 }
 
-// systemctl plays what is asked for without a script.
+// systemctl simulates direct calls of systemctl, outside of scripts.
 func (h *Host) systemctl(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 3 {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	unit := s.Units[c.Argv[2]]
 	switch c.Argv[1] {
@@ -371,17 +373,17 @@ func (h *Host) systemctl(s *hosttest.State, c hosttest.Call) host.Result {
 		}
 		return h.start(s, c.Argv[2], false)
 	}
-	return notPlayed(c)
+	return notSimulated(c)
 }
 
-// install plays install -d -m MODE DIR.
+// install simulates install -d -m MODE DIR.
 func install(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 5 || c.Argv[1] != "-d" || c.Argv[2] != "-m" {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	mode, err := strconv.ParseUint(c.Argv[3], 8, 32)
 	if err != nil {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	if err := s.MakeDirs(c.Argv[4]); err != nil {
 		return host.Result{Exit: 1, Stderr: []byte(err.Error())}
@@ -392,10 +394,11 @@ func install(s *hosttest.State, c hosttest.Call) host.Result {
 	return host.Result{}
 }
 
-// join plays the end of a kubelet's join: its credentials get the names that it reads.
+// join simulates the last step of a kubelet's join: it links the credentials into place and
+// restarts the kubelet.
 func (h *Host) join(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 7 {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	for i, name := range c.Argv[5:] {
 		s.Files[name] = hosttest.File{Kind: hosttest.Symlink, Target: c.Argv[3+i], Mode: 0o777, Owner: "root:root", Mtime: s.Now}

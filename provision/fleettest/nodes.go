@@ -12,9 +12,9 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// What is played of taking nodes out of service: pods are evicted when no budget
-// forbids it, and those of a ReplicaSet are made again elsewhere; what drover made on
-// a host is all that was not there before.
+// This file simulates draining and resetting nodes. Pods are evicted unless a PodDisruptionBudget
+// forbids it, and ReplicaSets recreate theirs on another node. A reset removes everything that the
+// empty host did not have.
 
 var (
 	nodes   = kind{"", "v1", "Node", "nodes", false}
@@ -26,23 +26,23 @@ var (
 	requests = kind{"certificates.k8s.io", "v1", "CertificateSigningRequest", "certificatesigningrequests", false}
 )
 
-// membership is where a host keeps what it belongs to.
+// membership is drover's state directory on a host.
 const membership = "/var/lib/drover"
 
-// Pod is one that runs.
+// Pod describes a simulated pod.
 type Pod struct {
 	Namespace, Name, Node string
-	CPU                   string // that it asks for; "0" when empty
-	// Set is the ReplicaSet that makes it again elsewhere; none when empty.
+	CPU                   string // the CPU request; "0" when empty
+	// Set is the ReplicaSet that owns the pod, if any.
 	Set      string
 	EmptyDir bool
-	// Kept says that the pod does not end: a finalizer holds it.
+	// Kept gives the pod a finalizer, so that its deletion never completes.
 	Kept bool
-	// Crashes says that its container ends whenever it was started.
+	// Crashes puts its container into CrashLoopBackOff.
 	Crashes bool
 }
 
-// Run has pods run.
+// Run creates running pods.
 func (cp *controlPlane) Run(list ...Pod) {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
@@ -87,7 +87,7 @@ func (a *api) put(k kind, key string, o object) {
 	a.objects[k][key] = o
 }
 
-// Budget has a PodDisruptionBudget allow so many pods of a ReplicaSet to be missing.
+// Budget creates a PodDisruptionBudget for a ReplicaSet, with this many allowed disruptions.
 func (cp *controlPlane) Budget(namespace, name, set string, allowed int) {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
@@ -97,8 +97,7 @@ func (cp *controlPlane) Budget(namespace, name, set string, allowed int) {
 		"status":   object{"disruptionsAllowed": allowed, "currentHealthy": 1 + allowed, "desiredHealthy": 1, "expectedPods": 1 + allowed}})
 }
 
-// Peer has hosts have sessions with a BIG-IP, as drover has made them, with a password or
-// without.
+// Peer creates the BGPPeer that drover would create for a BIG-IP.
 func (cp *controlPlane) Peer(bigip string, password bool) {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
@@ -110,8 +109,8 @@ func (cp *controlPlane) Peer(bigip string, password bool) {
 		"metadata": object{"name": name, "labels": object{"app.kubernetes.io/managed-by": "drover", "app.kubernetes.io/part-of": "calico"}}})
 }
 
-// Ask has a node's kubelet have asked for a certificate.
-func (cp *controlPlane) Ask(node string) {
+// RequestCertificate creates a kubelet's request for a serving certificate.
+func (cp *controlPlane) RequestCertificate(node string) {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
 	cp.api.put(requests, "/csr-"+node, object{"kind": "CertificateSigningRequest", "apiVersion": "certificates.k8s.io/v1",
@@ -119,7 +118,7 @@ func (cp *controlPlane) Ask(node string) {
 		"spec":     object{"username": "system:node:" + node, "signerName": "kubernetes.io/kubelet-serving", "usages": []any{"server auth"}}})
 }
 
-// Pods tells on which node each pod runs.
+// Pods returns the node of each pod, by namespace/name.
 func (cp *controlPlane) Pods() map[string]string {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
@@ -131,7 +130,7 @@ func (cp *controlPlane) Pods() map[string]string {
 	return out
 }
 
-// Nodes are the Nodes there are, each with what keeps it out of service.
+// Nodes returns the state of each Node: "cordoned", "excluded" (from load balancing), both, or "".
 func (ms *machines) Nodes() map[string]string {
 	ms.api.mu.Lock()
 	defer ms.api.mu.Unlock()
@@ -152,41 +151,41 @@ func (ms *machines) Nodes() map[string]string {
 	return out
 }
 
-// Drop takes a host out of the inventory. The machine goes on.
+// Drop removes a host from the inventory. The machine keeps running.
 func (f *Fleet) Drop(name string) {
 	f.tb.Helper()
 	f.dropped = append(f.dropped, name)
 	f.save()
 }
 
-// DropKnown is Drop where the operator's ssh_config still knows the way to the machine.
+// DropKnown is like Drop, but the machine stays reachable through ssh_config.
 func (f *Fleet) DropKnown(name string) {
 	f.tb.Helper()
-	f.way(f.Host(name))
+	f.addSSHConfig(f.Host(name))
 	f.Drop(name)
 }
 
-// PowerOff ends a host; PowerOn brings it back with what its disk holds.
+// PowerOff makes a host unreachable and stops its services.
 func (ms *machines) PowerOff(name string) {
 	h := ms.Host(name)
 	h.dead.Store(h.joined.Swap(false))
 	h.Server.Vanish(true)
-	h.ends()
+	h.stopControlPlane()
 }
 
-// PowerOn is described with PowerOff. A kubelet with its certificate is there again.
+// PowerOn boots a host with its disk intact. A kubelet that had joined becomes Ready again.
 func (ms *machines) PowerOn(name string) {
 	h := ms.Host(name)
 	h.joined.Store(h.dead.Swap(false))
 	h.Server.Vanish(false)
-	// An API server is of use only while its etcd is.
+	// An API server only works while its host is an etcd member.
 	member := h.Master && slices.ContainsFunc(ms.etcds.list(), func(m etcdMember) bool { return m.host == h })
 	h.etcdRuns.Store(member)
 	h.serves.Store(member)
 }
 
-// Silence ends a host's kubelet and what it ran; the host goes on.
-func (ms *machines) Silence(name string) {
+// StopKubelet stops a host's kubelet and pods. The host stays reachable.
+func (ms *machines) StopKubelet(name string) {
 	h := ms.Host(name)
 	h.dead.Store(h.joined.Swap(false))
 	h.Machine.Edit(func(s *hosttest.State) {
@@ -196,19 +195,19 @@ func (ms *machines) Silence(name string) {
 	})
 }
 
-// Speak has a kubelet heard of again.
-func (ms *machines) Speak(name string) {
+// ResumeHeartbeats makes a stopped kubelet's Node Ready again.
+func (ms *machines) ResumeHeartbeats(name string) {
 	h := ms.Host(name)
 	h.joined.Store(h.dead.Swap(false))
 }
 
-// Complain has a host's kubelet say that its node is not Ready.
-func (ms *machines) Complain(name string) { ms.Host(name).complains.Store(true) }
+// ReportNotReady makes a host's kubelet report NotReady.
+func (ms *machines) ReportNotReady(name string) { ms.Host(name).notReady.Store(true) }
 
-// life plays the look whether a node lives on a host.
+// life simulates the check for a running kubelet.
 func life(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 2 || c.Argv[1] != manifests.KubeletUnit {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	running := ""
 	if s.Units[manifests.KubeletUnit].Active {
@@ -217,8 +216,8 @@ func life(s *hosttest.State, c hosttest.Call) host.Result {
 	return host.Result{Stdout: []byte("@@drover-removal@@ running\n" + running + "@@drover-removal@@ end\n")}
 }
 
-// stays has a pod whose node is dead only be asked to go: nobody is there to say that
-// it has, unless it is given no time. The lock is held.
+// stays marks a pod on a dead node as terminating, and reports whether it did. No kubelet confirms
+// the deletion, so only a grace period of 0 removes such a pod. The caller holds a.mu.
 func (a *api) stays(key string, body []byte) bool {
 	have := a.objects[pods][key]
 	spec, _ := have["spec"].(object)
@@ -238,7 +237,7 @@ func (a *api) stays(key string, body []byte) bool {
 	return true
 }
 
-// onNode reports whether an object is one that a list asks for.
+// onNode reports whether an object matches the spec.nodeName field selector, if there is one.
 func onNode(o object, selector string) bool {
 	_, node, asked := strings.Cut(selector, "spec.nodeName=")
 	if !asked {
@@ -248,7 +247,7 @@ func onNode(o object, selector string) bool {
 	return spec["nodeName"] == node
 }
 
-// evict asks a pod to go. The lock is held.
+// evict handles an eviction request. The caller holds a.mu.
 func (a *api) evict(k kind, key string, body []byte) (int, any) {
 	have := a.objects[k][key]
 	if have == nil {
@@ -274,8 +273,8 @@ func (a *api) evict(k kind, key string, body []byte) (int, any) {
 	return http.StatusCreated, object{"kind": "Status", "apiVersion": "v1", "status": "Success"}
 }
 
-// remove takes an object away, and what follows from that: a ReplicaSet makes its pod
-// again. The lock is held.
+// remove deletes an object unless it has finalizers. A ReplicaSet's pod is recreated. The caller
+// holds a.mu.
 func (a *api) remove(k kind, key string) {
 	have := a.objects[k][key]
 	meta := maps.Clone(metadata(have))
@@ -291,12 +290,12 @@ func (a *api) remove(k kind, key string) {
 		h.wiped.Store(false)
 	}
 	if owners, _ := meta["ownerReferences"].([]any); k == pods && len(owners) > 0 {
-		a.again(have, owners[0].(object)["name"].(string))
+		a.reschedule(have, owners[0].(object)["name"].(string))
 	}
 }
 
-// again makes a pod anew, on the first node that takes it.
-func (a *api) again(was object, set string) {
+// reschedule recreates a pod on the first other schedulable node.
+func (a *api) reschedule(was object, set string) {
 	spec, _ := was["spec"].(object)
 	for _, h := range a.fleet.Hosts {
 		node := a.objects[nodes]["/"+h.Name]
@@ -310,7 +309,7 @@ func (a *api) again(was object, set string) {
 	}
 }
 
-// traces plays the look for what drover made.
+// traces simulates the script that lists what drover has installed.
 func traces(s *hosttest.State, bare hosttest.State) host.Result {
 	var out strings.Builder
 	out.WriteString("\n@@drover-reset@@ traces\n")
@@ -333,19 +332,19 @@ func traces(s *hosttest.State, bare hosttest.State) host.Result {
 	return host.Result{Stdout: []byte(out.String())}
 }
 
-// ends has a host serve the cluster no more.
-func (h *Host) ends() {
+// stopControlPlane stops the host's API server and etcd.
+func (h *Host) stopControlPlane() {
 	h.serves.Store(false)
 	h.etcdRuns.Store(false)
 	if h.Master {
-		go h.fleet.api.forget(h.Address) // what still is asked there is cut off
+		go h.fleet.api.forget(h.Address) // cuts off running requests
 	}
 }
 
-// retire plays the end of a master's API server and what is beside it.
+// retire simulates the script that lists or stops a master's control plane units.
 func (h *Host) retire(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) < 4 || c.Argv[2] != membership+"/started" {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	running := ""
 	for _, name := range c.Argv[3:] {
@@ -362,7 +361,7 @@ func (h *Host) retire(s *hosttest.State, c hosttest.Call) host.Result {
 	return host.Result{Stdout: []byte("@@drover-removal@@ running" + running + "\n@@drover-removal@@ end\n")}
 }
 
-// wipe plays its removal.
+// wipe simulates the reset of a host.
 func (h *Host) wipe(s *hosttest.State, bare hosttest.State) host.Result {
 	maps.DeleteFunc(s.Files, func(name string, _ hosttest.File) bool {
 		_, before := bare.Files[name]
@@ -372,11 +371,11 @@ func (h *Host) wipe(s *hosttest.State, bare hosttest.State) host.Result {
 	if h.joined.Swap(false) {
 		h.wiped.Store(true)
 	}
-	h.ends()
+	h.stopControlPlane()
 	return host.Result{}
 }
 
-// Clear takes away whatever pods, sets and budgets Run and Budget have made.
+// Clear deletes the pods, ReplicaSets and budgets that Run and Budget have created.
 func (cp *controlPlane) Clear() {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()

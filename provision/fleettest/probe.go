@@ -12,8 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// answer is the last that a probe was given: a host that did not change says the
-// same, at no cost that would be taken for drover's.
+// answer caches the last probe output of a host, so that benchmarks measure drover and not the
+// simulation.
 type answer struct {
 	script string
 	files  map[string]hosttest.File
@@ -22,16 +22,16 @@ type answer struct {
 	text   []byte
 }
 
-// probed plays the probe: it reads what is asked for out of the script, and tells
-// what the machine holds of it.
+// probed simulates the probe script: it parses the requested files, units and sysctls from the
+// script, and prints their state.
 func (h *Host) probed(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	a := &h.probe
-	// What BIRD tells depends on other hosts.
+	// BIRD's output depends on other hosts, so it is not cached.
 	if a.script == script && !strings.Contains(script, "'@@drover@@ bird'") && maps.Equal(a.files, s.Files) && maps.Equal(a.units, s.Units) && maps.Equal(a.sysctl, s.Sysctls) {
 		return host.Result{Stdout: a.text}
 	}
-	text, err := h.tell(s, script)
+	text, err := h.probeOutput(s, script)
 	if err != nil {
 		return host.Result{Exit: 64, Stderr: []byte(err.Error())}
 	}
@@ -46,8 +46,8 @@ func (h *Host) machineID() string {
 	return digest(h.Name)[:32]
 }
 
-// asked are the sections of a probe's script, by their names.
-func asked(script string) (map[string]string, error) {
+// probeSections splits a probe script into its sections, by name.
+func probeSections(script string) (map[string]string, error) {
 	sections := map[string]string{}
 	parts := strings.Split(script, "\necho '@@drover@@ ")
 	for _, part := range parts[1:] {
@@ -63,7 +63,7 @@ func asked(script string) (map[string]string, error) {
 	return sections, nil
 }
 
-// words are those of a loop's list: `for x in A 'B'; do`.
+// words returns the unquoted words between two markers, as in `for x in A 'B'; do`.
 func words(body, before, after string) []string {
 	_, rest, ok := strings.Cut(body, before)
 	if !ok {
@@ -77,8 +77,8 @@ func words(body, before, after string) []string {
 	return out
 }
 
-func (h *Host) tell(s *hosttest.State, script string) ([]byte, error) {
-	sections, err := asked(script)
+func (h *Host) probeOutput(s *hosttest.State, script string) ([]byte, error) {
+	sections, err := probeSections(script)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (h *Host) tell(s *hosttest.State, script string) ([]byte, error) {
 	}
 	section("files")
 	for _, n := range inScope(s, sections["files"]) {
-		tellFile(&out, n, s.Files[n])
+		printFile(&out, n, s.Files[n])
 	}
 	if body, verified := sections["digests"]; verified {
 		section("digests")
@@ -120,7 +120,7 @@ func (h *Host) tell(s *hosttest.State, script string) ([]byte, error) {
 	}
 	section("units")
 	for _, u := range words(sections["units"], " -- ", "\n") {
-		tellUnit(&out, s, u)
+		printUnit(&out, s, u)
 	}
 	section("proxies")
 	section("commands")
@@ -135,13 +135,13 @@ func (h *Host) tell(s *hosttest.State, script string) ([]byte, error) {
 	return []byte(out.String()), nil
 }
 
-// large are files that a real host has more of than a look digests unasked: programs.
+// large reports whether a file is a program, which a real probe hashes only on request.
 func large(name string) bool {
 	return strings.HasPrefix(name, "/opt/drover/") && !strings.HasSuffix(name, ".drover")
 }
 
-// inScope are the names that the script comes upon: directories that were asked
-// for by themselves, trees with all below them, and other single ones.
+// inScope returns the paths that the script's loops visit: single directories, single files and
+// whole trees.
 func inScope(s *hosttest.State, body string) []string {
 	found := map[string]bool{}
 	for line := range strings.Lines(body) {
@@ -169,8 +169,8 @@ func inScope(s *hosttest.State, body string) []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// tellFile tells what a file is, its digest, and, when it is a text, its lines.
-func tellFile(out *strings.Builder, name string, f hosttest.File) {
+// printFile prints a file's metadata, its digest and, for the files that drover reads, its lines.
+func printFile(out *strings.Builder, name string, f hosttest.File) {
 	kind := 0x8000
 	switch f.Kind {
 	case hosttest.Directory:
@@ -195,7 +195,7 @@ func tellFile(out *strings.Builder, name string, f hosttest.File) {
 	}
 }
 
-func tellUnit(out *strings.Builder, s *hosttest.State, name string) {
+func printUnit(out *strings.Builder, s *hosttest.State, name string) {
 	u := s.Units[name]
 	load, active, enabled, file := "not-found", "inactive", "", manifests.UnitDir+"/"+name
 	if _, there := s.Files[file]; there {

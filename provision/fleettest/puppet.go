@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// What is played of Puppet's agent: that it runs or not, that it is disabled or not, and
-// the catalog that it keeps. A timer that would enable it is a unit.
+// The simulated Puppet agent consists of its lock files and its cached catalog. The timer that
+// re-enables it is a unit.
 const (
 	puppetProgram = "/usr/bin/puppet"
 	puppetDir     = "/var/cache/puppet"
@@ -25,7 +25,7 @@ const (
 // puppetAgent simulates the Puppet agent of a host.
 type puppetAgent struct{ host *Host }
 
-// InstallPuppet gives the host an agent, whose catalog has these resources, as JSON.
+// InstallPuppet installs an agent whose catalog contains these JSON resources.
 func (a *puppetAgent) InstallPuppet(resources ...string) {
 	a.edit(func(s *hosttest.State) error {
 		if err := s.Put(puppetProgram, "#!ruby", 0o755, "root:root"); err != nil {
@@ -48,13 +48,12 @@ func (a *puppetAgent) edit(change func(*hosttest.State) error) {
 	}
 }
 
-// DisableAgent disables it for a reason, and EnableAgent enables it, as an operator does:
-// the reason that is there is kept.
+// DisableAgent simulates `puppet agent --disable`. An existing reason is kept.
 func (a *puppetAgent) DisableAgent(reason string) {
 	a.edit(func(s *hosttest.State) error { return disableAgent(s, reason) })
 }
 
-// EnableAgent is described with DisableAgent.
+// EnableAgent simulates `puppet agent --enable`.
 func (a *puppetAgent) EnableAgent() {
 	a.edit(func(s *hosttest.State) error { delete(s.Files, puppetLock); return nil })
 }
@@ -70,18 +69,18 @@ func disableAgent(s *hosttest.State, reason string) error {
 	return s.Put(puppetLock, string(text), 0o644, "root:root")
 }
 
-// AgentDisabled is why the agent is disabled, "" when it is not.
+// AgentDisabled returns why the agent is disabled, or "".
 func (a *puppetAgent) AgentDisabled() string { return agentDisabled(a.host.Machine.State()) }
 
 func agentDisabled(s hosttest.State) string {
 	var content struct {
 		Message string `json:"disabled_message"`
 	}
-	_ = json.Unmarshal([]byte(s.Files[puppetLock].Content), &content) // "" is no JSON
+	_ = json.Unmarshal([]byte(s.Files[puppetLock].Content), &content) // a missing file leaves the message empty
 	return content.Message
 }
 
-// BeginAgent has a run of the agent begin, if it may; EndAgent has it end.
+// BeginAgent starts an agent run unless the agent is disabled.
 func (a *puppetAgent) BeginAgent() (begun bool) {
 	a.edit(func(s *hosttest.State) error {
 		if _, disabled := s.Files[puppetLock]; disabled {
@@ -93,12 +92,12 @@ func (a *puppetAgent) BeginAgent() (begun bool) {
 	return begun
 }
 
-// EndAgent is described with BeginAgent.
+// EndAgent ends the agent run.
 func (a *puppetAgent) EndAgent() {
 	a.edit(func(s *hosttest.State) error { delete(s.Files, puppetRuns); return nil })
 }
 
-// PuppetTimers are the timers that would enable the agent.
+// PuppetTimers returns the timers that would re-enable the agent.
 func (a *puppetAgent) PuppetTimers() (names []string) {
 	for name := range a.host.Machine.State().Units {
 		if strings.HasPrefix(name, puppetTimer) {
@@ -108,12 +107,12 @@ func (a *puppetAgent) PuppetTimers() (names []string) {
 	return names
 }
 
-// ofPuppet tells what is Puppet's, or drover's for its sake.
+// ofPuppet reports whether a file or unit belongs to Puppet, or to drover's handling of it.
 func ofPuppet(name string) bool {
 	return name == puppetProgram || name == puppetNote || strings.HasPrefix(name, puppetDir+"/") || strings.HasPrefix(name, puppetTimer)
 }
 
-// variable is one of those that a script begins with.
+// variable returns the value that a script assigns to a shell variable.
 func variable(script, name string) string {
 	return strings.Trim(between(script, "\n"+name+"=", "\n"), "'")
 }
@@ -128,11 +127,11 @@ func agentState(s *hosttest.State, out *strings.Builder) {
 	}
 }
 
-// puppetLooked plays a look at the agent.
-func (a *puppetAgent) puppetLooked(s *hosttest.State, c hosttest.Call) host.Result {
+// puppetProbe simulates the script that reads the agent's state.
+func (a *puppetAgent) puppetProbe(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	if variable(script, "puppet") != puppetProgram {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	var out strings.Builder
 	out.WriteString("\n@@drover-puppet@@ agent\n")
@@ -147,12 +146,12 @@ func (a *puppetAgent) puppetLooked(s *hosttest.State, c hosttest.Call) host.Resu
 	return host.Result{Stdout: []byte(out.String())}
 }
 
-// puppetHeld plays the script that disables the agent.
-func (a *puppetAgent) puppetHeld(s *hosttest.State, c hosttest.Call) host.Result {
+// puppetDisable simulates the script that disables the agent.
+func (a *puppetAgent) puppetDisable(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	run, message := variable(script, "run"), variable(script, "message")
 	if !strings.HasSuffix(script, "}\ndrover\n") || run == "" || variable(script, "disabled") != puppetLock || variable(script, "note") != puppetNote {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	var out strings.Builder
 	out.WriteString("\n@@drover-puppet@@ agent\n")
@@ -178,10 +177,10 @@ func (a *puppetAgent) puppetHeld(s *hosttest.State, c hosttest.Call) host.Result
 	return host.Result{Stdout: []byte(out.String())}
 }
 
-// puppetReleased plays the end of that.
-func puppetReleased(s *hosttest.State, c hosttest.Call) host.Result {
+// puppetEnable simulates the script that re-enables the agent.
+func puppetEnable(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 4 || c.Argv[1] != puppetLock || c.Argv[3] != puppetNote {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	run := c.Argv[2]
 	if strings.HasPrefix(agentDisabled(*s), "drover run "+run+":") {
@@ -197,14 +196,15 @@ func puppetReleased(s *hosttest.State, c hosttest.Call) host.Result {
 	return host.Result{}
 }
 
-// factChanging plays the mark on a host's fact: a mode.
+// factChanging simulates marking a host as being changed, which sets the mode of its Facter fact
+// file.
 func factChanging(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 3 {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	mode, err := strconv.ParseUint(c.Argv[2], 8, 32)
 	if err != nil {
-		return notPlayed(c)
+		return notSimulated(c)
 	}
 	if f, there := s.Files[c.Argv[1]]; there {
 		f.Mode = fileMode(mode)

@@ -1,4 +1,4 @@
-// Package puppetdbtest is a PuppetDB for tests: its query API v4 over TLS that wants a
-// certificate, or plain on the loopback. Its answers have the shapes that PuppetDB
-// documents, and it refuses what it does not know, as PuppetDB does.
+// Package puppetdbtest is a fake PuppetDB. It serves the query API v4 with mutual TLS, or plain
+// HTTP on loopback. Responses follow PuppetDB's documentation, and unknown fields and operators are
+// rejected.
 package puppetdbtest

@@ -19,8 +19,8 @@ type Node struct {
 	Cached               string // not_used, explicitly_requested, on_failure; null when empty
 }
 
-// Host is a node as an agent on a Debian machine makes it, a minute and a half ago: of a cluster,
-// with a role, an address and SSH host keys.
+// Host returns a typical Debian node whose facts are 90 seconds old. keys are its SSH host keys in
+// wire format.
 func Host(certname, cluster, role, address string, keys ...[]byte) Node {
 	short, domain, _ := strings.Cut(certname, ".")
 	ssh := map[string]any{}
@@ -48,7 +48,7 @@ func Host(certname, cluster, role, address string, keys ...[]byte) Node {
 	}
 }
 
-// inventory is the node in the inventory entity.
+// inventory returns the node's row for the inventory endpoint.
 func (n Node) inventory() map[string]any {
 	short, domain, _ := strings.Cut(n.Certname, ".")
 	return map[string]any{
@@ -60,7 +60,7 @@ func (n Node) inventory() map[string]any {
 	}
 }
 
-// status is the node in the nodes entity.
+// status returns the node's row for the nodes endpoint.
 func (n Node) status() map[string]any {
 	return map[string]any{
 		"certname": n.Certname, "deactivated": stamp(n.Deactivated), "expired": stamp(n.Expired),

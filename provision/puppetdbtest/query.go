@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// query is a question in AST that was understood.
+// query is a parsed query in PuppetDB's AST language.
 type query struct {
-	fields []string // that are asked for; all when nil
+	fields []string // to extract; all when nil
 	states []string // node_state
 	where  func(row map[string]any) bool
 }
 
-// entities are the fields that each has.
+// entities lists the fields of each endpoint.
 var entities = map[string][]string{
 	"inventory": {"certname", "timestamp", "environment", "facts", "trusted"},
 	"nodes": {"certname", "deactivated", "expired", "facts_timestamp", "catalog_timestamp", "report_timestamp", "facts_environment",
@@ -22,7 +22,7 @@ var entities = map[string][]string{
 		"latest_report_hash", "latest_report_corrective_change", "latest_report_job_id", "cached_catalog_status"},
 }
 
-// parse understands a part of the language, and refuses the rest of it.
+// parse supports the operators extract, and, or, = and in, and rejects all others.
 func parse(entity string, ast any) (*query, error) {
 	q := &query{where: func(map[string]any) bool { return true }}
 	if ast == nil {
@@ -54,8 +54,7 @@ func parse(entity string, ast any) (*query, error) {
 	return q, err
 }
 
-// hasField reports whether an entity has a field; facts and trusted have what is below
-// them by dots.
+// hasField reports whether an entity has a field. facts and trusted allow dotted paths.
 func hasField(entity, name string) bool {
 	top, _, dotted := strings.Cut(name, ".")
 	return slices.Contains(entities[entity], top) && (!dotted || entity == "inventory" && (top == "facts" || top == "trusted"))
@@ -118,7 +117,7 @@ func (q *query) clause(entity string, ast any) (func(map[string]any) bool, error
 	return nil, fmt.Errorf("%v is not a valid operator", op)
 }
 
-// wants reports whether a node's state is asked for: active ones are, unless it is said.
+// wants reports whether node_state selects a node. The default selects active nodes.
 func (q *query) wants(active bool) bool {
 	states := q.states
 	if states == nil {
@@ -132,8 +131,7 @@ func (q *query) wants(active bool) bool {
 	return true
 }
 
-// project is what is asked for of a row. What is below facts or trusted has its whole
-// path as its key.
+// project returns the extracted fields of a row. A dotted field has its whole path as its key.
 func (q *query) project(row map[string]any) map[string]any {
 	if q.fields == nil {
 		return row

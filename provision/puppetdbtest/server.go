@@ -25,36 +25,36 @@ import (
 // Server is a PuppetDB.
 type Server struct {
 	URL string
-	// Files of a certificate that is let in, its key, and the authority; "" of a plain one.
+	// The files of an accepted client certificate, its key and the CA; empty without TLS.
 	Cert, Key, CA string
 
-	mu      sync.Mutex
-	nodes   []Node
-	trouble Trouble
-	asked   []string // entities, in the order of the questions
-	quit    chan struct{}
+	mu    sync.Mutex
+	nodes []Node
+	fault Fault
+	asked []string // the entities of all queries, in order
+	quit  chan struct{}
 }
 
-// Trouble is what goes wrong. The zero value is nothing.
-type Trouble struct {
-	Entity string // of which; all when empty
-	Status int    // it refuses
-	Cut    bool   // it ends in the middle of its answer, with the status of success
-	Hang   bool   // it never answers
-	Raw    string // it answers with this
+// Fault makes queries fail. The zero value has no effect.
+type Fault struct {
+	Entity string // the affected entity; all when empty
+	Status int    // respond with this HTTP status
+	Cut    bool   // respond with 200 and a truncated body
+	Hang   bool   // never respond
+	Raw    string // respond with this body
 }
 
-// Serve runs a PuppetDB with TLS that wants a certificate until the test ends.
+// Serve runs a server with mutual TLS until the test ends.
 func Serve(tb testing.TB, nodes ...Node) *Server {
 	tb.Helper()
 	s := newServer(nodes)
 	dir := tb.TempDir()
 	ca, caKey := certificate(tb, "Puppet CA: puppet.example.net", nil, nil)
 	serving, servingKey := certificate(tb, "puppetdb.example.net", ca, caKey)
-	shown, shownKey := certificate(tb, "admin.example.net", ca, caKey)
+	client, clientKey := certificate(tb, "admin.example.net", ca, caKey)
 	s.CA = write(tb, dir, "ca.pem", "CERTIFICATE", ca.Raw)
-	s.Cert = write(tb, dir, "admin.pem", "CERTIFICATE", shown.Raw)
-	s.Key = writeKey(tb, dir, "admin.key", shownKey)
+	s.Cert = write(tb, dir, "admin.pem", "CERTIFICATE", client.Raw)
+	s.Key = writeKey(tb, dir, "admin.key", clientKey)
 	pool := x509.NewCertPool()
 	pool.AddCert(ca)
 	web := httptest.NewUnstartedServer(s)
@@ -67,7 +67,7 @@ func Serve(tb testing.TB, nodes ...Node) *Server {
 	return s
 }
 
-// ServePlain runs one without TLS, on the loopback.
+// ServePlain runs a server without TLS.
 func ServePlain(tb testing.TB, nodes ...Node) *Server {
 	tb.Helper()
 	s := newServer(nodes)
@@ -85,8 +85,8 @@ func (s *Server) start(tb testing.TB, web *httptest.Server) {
 	})
 }
 
-// Stranger makes a certificate of another authority.
-func (s *Server) Stranger(tb testing.TB) (cert, key string) {
+// UntrustedCert creates a client certificate that the server's CA has not signed.
+func (s *Server) UntrustedCert(tb testing.TB) (cert, key string) {
 	tb.Helper()
 	dir := tb.TempDir()
 	c, k := certificate(tb, "admin.example.net", nil, nil)
@@ -100,14 +100,14 @@ func (s *Server) Set(nodes ...Node) {
 	s.nodes = nodes
 }
 
-// Make has it make trouble from now on.
-func (s *Server) Make(t Trouble) {
+// Inject applies a fault to all further queries.
+func (s *Server) Inject(t Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.trouble = t
+	s.fault = t
 }
 
-// Asked are the entities that were asked for.
+// Asked returns the entities that were queried.
 func (s *Server) Asked() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,21 +123,21 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Lock()
 	s.asked = append(s.asked, entity)
-	nodes, trouble := s.nodes, s.trouble
+	nodes, fault := s.nodes, s.fault
 	s.mu.Unlock()
-	if trouble.Entity != "" && trouble.Entity != entity {
-		trouble = Trouble{}
+	if fault.Entity != "" && fault.Entity != entity {
+		fault = Fault{}
 	}
 	rows, err := answer(entity, r, nodes)
 	switch {
-	case trouble.Hang:
+	case fault.Hang:
 		select {
 		case <-s.quit:
 		case <-r.Context().Done():
 		}
 		return
-	case trouble.Status != 0:
-		http.Error(w, "something is wrong here", trouble.Status)
+	case fault.Status != 0:
+		http.Error(w, "something is wrong here", fault.Status)
 		return
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -148,11 +148,11 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	if trouble.Cut {
+	if fault.Cut {
 		text = text[:len(text)*2/3]
 	}
-	if trouble.Raw != "" {
-		text = []byte(trouble.Raw)
+	if fault.Raw != "" {
+		text = []byte(fault.Raw)
 	}
 	w.Header().Set("Content-Type", "application/json;charset=utf-8")
 	_, _ = w.Write(text)
@@ -181,7 +181,7 @@ func answer(entity string, r *http.Request, nodes []Node) ([]any, error) {
 		if entity == "nodes" {
 			row = n.status()
 		} else if n.FactsAt.IsZero() {
-			continue // it has sent none
+			continue // the node has no facts
 		}
 		if q.wants(n.active()) && q.where(row) {
 			rows = append(rows, q.project(row))
@@ -190,7 +190,7 @@ func answer(entity string, r *http.Request, nodes []Node) ([]any, error) {
 	return rows, nil
 }
 
-// certificate makes one of an authority, or an authority.
+// certificate issues a certificate. If ca is nil, it creates a self-signed CA.
 func certificate(tb testing.TB, name string, ca *x509.Certificate, caKey *ecdsa.PrivateKey) (*x509.Certificate, *ecdsa.PrivateKey) {
 	tb.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

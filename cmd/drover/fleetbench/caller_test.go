@@ -152,7 +152,7 @@ func TestADeadlineOfWhoWaits(t *testing.T) {
 	}
 	h.end(t)
 	for _, args := range [][]string{{"apply", "--non-interactive"}, {"plan"}, {"status"}, {"facts"}, {"lock", "show"}, {"capacity"}, {"node", "cordon", "kube-node-1"}} {
-		f.Host("kube-master-1").Machine.Mend()
+		f.Host("kube-master-1").Machine.ClearFaults()
 		f.Host("kube-master-1").Machine.Inject(hosttest.Fault{Do: hosttest.Hang})
 		began := time.Now()
 		out, code := puppetRuns(f, append(args, "--deadline=4s", "--log-dir=none")...)

@@ -94,7 +94,7 @@ func TestWhoIsHeardOfIsNotRemovedAsDead(t *testing.T) {
 		if dumps(f) != before || f.Pods()["web/web-0"] != "kube-node-2" {
 			t.Error("something was changed")
 		}
-		f.Complain("kube-node-2")
+		f.ReportNotReady("kube-node-2")
 	}
 	still(t, f, map[string]string{"kube-node-1": "", "kube-node-2": ""})
 }
@@ -106,12 +106,12 @@ func TestWhoIsHeardOfAgainIsDrained(t *testing.T) {
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 2})
 	f.Run(fleettest.Pod{Namespace: "db", Name: "db-0", Node: "kube-node-2", Set: "db"})
 	f.Budget("db", "keep", "db", 0)
-	f.Silence("kube-node-2")
+	f.StopKubelet("kube-node-2")
 	f.Host("kube-node-2").Server.Vanish(true)
 	var looks atomic.Int32
 	f.Watch(func(r string) {
 		if strings.HasSuffix(r, "/leases/kube-node-2") && looks.Add(1) == 4 {
-			f.Speak("kube-node-2")
+			f.ResumeHeartbeats("kube-node-2")
 		}
 	})
 	says(t, said(t, f, 1, "node", "remove", "kube-node-2", "--auto-approve", "--unreachable", "--timeout", "2s"),
@@ -141,7 +141,7 @@ func TestNodeWithoutAKubeletIsRemoved(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 2})
 	f.Run(fleettest.Pod{Namespace: "web", Name: "web-0", Node: "kube-node-2", Set: "web"})
-	f.Silence("kube-node-2")
+	f.StopKubelet("kube-node-2")
 	said(t, f, 0, "node", "remove", "kube-node-2", "--auto-approve", "--timeout", "5s")
 	still(t, f, map[string]string{"kube-node-1": ""})
 	if f.Pods()["web/web-0-again"] != "kube-node-1" {

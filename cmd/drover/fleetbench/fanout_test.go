@@ -38,9 +38,9 @@ func TestFanOut(t *testing.T) {
 	}
 	var handed int64
 	for _, h := range f.Hosts {
-		handed += h.Handed()
-		if h.Keeps() > 0 {
-			t.Errorf("%s keeps %d copies", h.Name, h.Keeps())
+		handed += h.CopiesServed()
+		if h.CopiesKept() > 0 {
+			t.Errorf("%s keeps %d copies", h.Name, h.CopiesKept())
 		}
 	}
 	if handed != 5*7 {
@@ -56,7 +56,7 @@ func TestRottenHostsAreLeftOut(t *testing.T) {
 	f.Artifacts = pushed
 	f.Add(0)
 	for _, h := range f.Hosts {
-		h.Rot()
+		h.CorruptCopies()
 	}
 	out, err := f.Command(drover, "apply", "--auto-approve").CombinedOutput()
 	if err != nil {
@@ -65,8 +65,8 @@ func TestRottenHostsAreLeftOut(t *testing.T) {
 	found := 0
 	for _, h := range f.Hosts {
 		told := strings.Contains(string(out), "warning: "+h.Name+" no longer shares downloads: ")
-		if told != (h.Handed() > 0) || h.Handed() > 2 {
-			t.Errorf("%s handed on %d wrong copies; told: %v\n%s", h.Name, h.Handed(), told, out)
+		if told != (h.CopiesServed() > 0) || h.CopiesServed() > 2 {
+			t.Errorf("%s handed on %d wrong copies; told: %v\n%s", h.Name, h.CopiesServed(), told, out)
 		}
 		if told {
 			found++

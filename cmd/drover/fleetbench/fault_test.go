@@ -337,7 +337,7 @@ func (th theatre) disturb(t *testing.T, one strike, end string, struck *atomic.I
 	if !ended.Stop() {
 		t.Fatalf("the disturbed run did not end\n%s", out.String())
 	}
-	th.Mend()
+	th.ClearFaults()
 	last, failed := th.Command(drover, th.args()...).CombinedOutput()
 	if failed != nil {
 		t.Fatalf("the next one did not finish: %v\n%s\nthe disturbed one: %v\n%s", failed, last, err, out.String())

@@ -48,7 +48,7 @@ func TestProofIsWantedUntilItWasHad(t *testing.T) {
 	says(t, said(t, f, 2, "plan"), unproven)
 	says(t, said(t, f, 0, add...), "cluster/block:kube-node-2  updated")
 	says(t, said(t, f, 0, "plan"), "nothing to do")
-	if notes := f.Notes("kube-node-2"); notes["drover.io/unproven"] != nil {
+	if notes := f.Annotations("kube-node-2"); notes["drover.io/unproven"] != nil {
 		t.Errorf("%v", notes)
 	}
 }
@@ -59,13 +59,13 @@ func TestProofThatCannotBeHad(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
 	for _, name := range []string{"kube-master-1", "kube-node-1"} {
-		if notes := f.Notes(name); len(notes) == 0 || notes["drover.io/unproven"] != nil {
+		if notes := f.Annotations(name); len(notes) == 0 || notes["drover.io/unproven"] != nil {
 			t.Errorf("%s: %v", name, notes)
 		}
 	}
 	f.Mute(func() { t.Error("a pod was asked") })
 	says(t, said(t, f, 0, "plan"), "nothing to do")
-	f.Police("default-deny")
+	f.AddNetworkPolicy("default-deny")
 	f.Add(1)
 	says(t, said(t, f, 0, "node", "add", "kube-node-2", "--auto-approve"),
 		"not verified: drover-proof-kube-node-2 was not tested from kube-master-1, because the policy GlobalNetworkPolicy default-deny may block the connection")
@@ -78,7 +78,7 @@ func TestNewNodeIsAsideUntilItHasRoutes(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
 	f.Add(1)
-	f.Late("kube-node-2", 2)
+	f.DelayRoutes("kube-node-2", 2)
 	out := said(t, f, 0, "node", "add", "kube-node-2", "--auto-approve")
 	says(t, out, "block:kube-node-2  waiting: it has no route to ")
 	still(t, f, map[string]string{"kube-node-1": "", "kube-node-2": ""})
@@ -91,7 +91,7 @@ func TestBadNodeHoldsNoOtherAside(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
 	f.Add(2)
-	f.Complain("kube-node-3")
+	f.ReportNotReady("kube-node-3")
 	proven := make(chan struct{})
 	var once sync.Once
 	f.Watch(func(request string) {

@@ -166,7 +166,7 @@ func TestKilledWhileANodeIsReplaced(t *testing.T) {
 				if err := c.Wait(); err == nil || !struck {
 					t.Fatalf("%d: it was not killed: %v", n, err)
 				}
-				f.Mend()
+				f.ClearFaults()
 				said(t, f, 0, command...)
 				if d := cmp.Diff(strings.Split(end, "\n"), strings.Split(f.End(), "\n")); d != "" {
 					t.Errorf("killed at write %d it has another end than undisturbed:\n%s", n, d)
@@ -193,7 +193,7 @@ func TestNothingOfTheMachineBeforeIsLeft(t *testing.T) {
 	}
 	running <- c.Process
 	_ = c.Wait() // it was killed
-	f.Mend()
+	f.ClearFaults()
 	f.Run(fleettest.Pod{Namespace: "web", Name: "web-a", Node: "kube-node-2", Set: "web"})
 	out := said(t, f, 0, command...)
 	buried, made := strings.Index(out, "cluster/former-node:kube-node-2  deleted"), strings.Index(out, "cluster/node:kube-node-2  created")

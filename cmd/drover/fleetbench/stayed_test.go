@@ -126,7 +126,7 @@ func TestCordonOfARemovalThatWasKilledIsToldOf(t *testing.T) {
 		}
 		running <- c.Process
 		_ = c.Wait() // it was killed
-		f.Mend()
+		f.ClearFaults()
 		warned := name + " is a node that a removal has begun with and not ended: it is cordoned. `drover node uncordon " + name + "` has it serve again"
 		says(t, said(t, f, 0, "plan"), warned)
 		said(t, f, 0, "node", "uncordon", name, "--lock-wait", "1m")

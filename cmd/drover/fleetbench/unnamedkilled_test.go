@@ -26,7 +26,7 @@ func TestKilledWhileAnUnnamedHostIsRemoved(t *testing.T) {
 			f := settled(t, conf)
 			f.DropKnown(name)
 			f.Run(fleettest.Pod{Namespace: "web", Name: "web-a", Node: name, Set: "web"})
-			f.Ask(name)
+			f.RequestCertificate(name)
 			begin := f.Save()
 			f.Restore(begin)
 			command := []string{"node", "remove", name, "--auto-approve", "--lock-wait", "1m"}
@@ -75,7 +75,7 @@ func killedAt(t *testing.T, f *fleettest.Fleet, at hosttest.Fault, args ...strin
 	if err := c.Wait(); err == nil || !struck {
 		t.Fatalf("it was not killed: %v", err)
 	}
-	f.Mend()
+	f.ClearFaults()
 }
 
 // ofLock is what the fleet's lock has left on a host.
@@ -172,7 +172,7 @@ func TestMasterThatIsResetAlreadyStaysBare(t *testing.T) {
 	if left := ofLock(f, "kube-master-1"); left != "" {
 		t.Errorf("a run that was stopped has left %s", left)
 	}
-	f.Mend()
+	f.ClearFaults()
 	says(t, said(t, f, 0, command...), "cluster/node:kube-master-1  deleted")
 	if left := ofLock(f, "kube-master-1"); left != "" {
 		t.Errorf("the next one has left %s", left)

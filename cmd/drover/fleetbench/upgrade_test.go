@@ -171,7 +171,7 @@ func TestUpgradeOfANodeThatIsNotReady(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 2})
 	newer(t, f)
-	f.Complain("kube-node-1")
+	f.ReportNotReady("kube-node-1")
 	order := restarts(f)
 	out := said(t, f, 1, "upgrade", "--auto-approve", "--deadline", "40s") // else it waits longer for the node
 	says(t, out, "kube-node-1 is not Ready: ", "it is upgraded last")

@@ -147,7 +147,7 @@ func endOfObject(key object, o map[string]any) string {
 		spec, _ := o["spec"].(map[string]any)
 		delete(spec, "taints") // its health is among them
 	}
-	return line + " " + fleettest.Said(o)
+	return line + " " + fleettest.SpecDigest(o)
 }
 
 // expectEnd fails unless the cluster has come to this end.

@@ -68,26 +68,26 @@ puppetdb {
 	off[1].Deactivated = time.Now()
 	for name, c := range map[string]struct {
 		nodes   []puppetdbtest.Node
-		trouble puppetdbtest.Trouble
+		trouble puppetdbtest.Fault
 		known   string
 		code    int
 		words   []string
 	}{
-		"all are told":        {nodes(), puppetdbtest.Trouble{}, "", 0, nil},
-		"known as well":       {nodes(), puppetdbtest.Trouble{}, string(known), 0, nil},
-		"one differs":         {differs, puppetdbtest.Trouble{}, "", 77, []string{"kube-node-1: its host key DIFFERS from PuppetDB's ssh fact of kube-node-1.example.net, of 1m"}},
-		"known, and differs":  {differs, puppetdbtest.Trouble{}, string(known), 77, []string{"kube-node-1: its host key DIFFERS"}},
-		"one is old":          {old, puppetdbtest.Trouble{}, "", 77, []string{"kube-node-1: its host key is not known", "is 3h0m", "the maximum age is 2h0m0s (puppetdb.max_age)"}},
-		"old, but known":      {old, puppetdbtest.Trouble{}, string(known), 0, nil},
-		"one is deactivated":  {off, puppetdbtest.Trouble{}, "", 77, []string{"PuppetDB knows no active host kube-node-1.example.net with facts"}},
-		"it is down":          {nodes(), puppetdbtest.Trouble{Status: 503}, "", 77, []string{"warning: PuppetDB could not be asked for SSH host keys", "503 Service Unavailable", "kube-node-2: its host key is not known", "; PuppetDB could not be asked for it"}},
-		"it is down, known":   {nodes(), puppetdbtest.Trouble{Status: 503}, string(known), 0, []string{"warning: PuppetDB could not be asked for SSH host keys"}},
-		"it ends in half":     {nodes(), puppetdbtest.Trouble{Cut: true}, "", 77, []string{"it is truncated", "kube-master-1: its host key is not known"}},
-		"nobody is there yet": {nil, puppetdbtest.Trouble{}, "", 77, []string{"PuppetDB knows no active host kube-master-1.example.net"}},
+		"all are told":        {nodes(), puppetdbtest.Fault{}, "", 0, nil},
+		"known as well":       {nodes(), puppetdbtest.Fault{}, string(known), 0, nil},
+		"one differs":         {differs, puppetdbtest.Fault{}, "", 77, []string{"kube-node-1: its host key DIFFERS from PuppetDB's ssh fact of kube-node-1.example.net, of 1m"}},
+		"known, and differs":  {differs, puppetdbtest.Fault{}, string(known), 77, []string{"kube-node-1: its host key DIFFERS"}},
+		"one is old":          {old, puppetdbtest.Fault{}, "", 77, []string{"kube-node-1: its host key is not known", "is 3h0m", "the maximum age is 2h0m0s (puppetdb.max_age)"}},
+		"old, but known":      {old, puppetdbtest.Fault{}, string(known), 0, nil},
+		"one is deactivated":  {off, puppetdbtest.Fault{}, "", 77, []string{"PuppetDB knows no active host kube-node-1.example.net with facts"}},
+		"it is down":          {nodes(), puppetdbtest.Fault{Status: 503}, "", 77, []string{"warning: PuppetDB could not be asked for SSH host keys", "503 Service Unavailable", "kube-node-2: its host key is not known", "; PuppetDB could not be asked for it"}},
+		"it is down, known":   {nodes(), puppetdbtest.Fault{Status: 503}, string(known), 0, []string{"warning: PuppetDB could not be asked for SSH host keys"}},
+		"it ends in half":     {nodes(), puppetdbtest.Fault{Cut: true}, "", 77, []string{"it is truncated", "kube-master-1: its host key is not known"}},
+		"nobody is there yet": {nil, puppetdbtest.Fault{}, "", 77, []string{"PuppetDB knows no active host kube-master-1.example.net"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pdb.Set(c.nodes...)
-			pdb.Make(c.trouble)
+			pdb.Inject(c.trouble)
 			if err := os.WriteFile(knownHosts, []byte(c.known), 0o600); err != nil {
 				t.Fatal(err)
 			}

@@ -58,9 +58,9 @@ func puppetDB(ts *testscript.TestScript, neg bool, args []string) {
 	case "set":
 		p.Set(scriptNodes(ts, args[1])...)
 	case "trouble":
-		t := puppetdbtest.Trouble{Cut: args[1] == "cut", Hang: args[1] == "hang"}
+		t := puppetdbtest.Fault{Cut: args[1] == "cut", Hang: args[1] == "hang"}
 		t.Status, _ = strconv.Atoi(args[1])
-		p.Make(t)
+		p.Inject(t)
 	default:
 		ts.Fatalf("unknown: puppetdb %s", args[0])
 	}

@@ -1,7 +1,6 @@
-// Package guide is drover's manual: one page for each task, written in Markdown so that it
-// can be read on the web as well. `drover help TOPIC` shows a page as plain text.
+// Package guide is drover's manual: one Markdown page for each task. `drover help TOPIC` shows a
+// page as plain text.
 //
-// A page that is new has a title (# …), which is its line in the list of topics, and
-// nothing else is to be done. Tests in cmd/internal/cli hold what pages show to the
-// commands and the inventory that there are.
+// To add a page, create a file with a title (# …), which appears in the list of topics. Tests in
+// cmd/internal/cli check the pages against the real commands and the inventory language.
 package guide

@@ -13,7 +13,7 @@ var pages embed.FS
 // Topic is a page: its name, as in `drover help NAME`, and its title.
 type Topic struct{ Name, Title string }
 
-// order is the one in which people need the pages. Others follow by name.
+// order returns the pages in reading order. Unlisted pages follow by name.
 func order() []string {
 	return []string{
 		"start", "runs", "ssh", "bigip", "puppet", "puppetdb", "nodes", "masters", "upgrade",
@@ -24,7 +24,7 @@ func order() []string {
 // Topics are all pages.
 func Topics() []Topic {
 	names := order()
-	entries, _ := pages.ReadDir(".") // of an embedded directory, that does not fail
+	entries, _ := pages.ReadDir(".") // cannot fail for an embedded directory
 	for _, e := range entries {
 		if name := strings.TrimSuffix(e.Name(), path.Ext(e.Name())); !slices.Contains(names, name) {
 			names = append(names, name)
@@ -48,7 +48,7 @@ func title(source string) string {
 	return ""
 }
 
-// Source is a page in Markdown; without such a page it is not ok.
+// Source returns the Markdown of a page, and whether the page exists.
 func Source(name string) (source string, ok bool) {
 	b, err := pages.ReadFile(name + ".md")
 	return string(b), err == nil

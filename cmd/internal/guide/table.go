@@ -13,8 +13,8 @@ const gap = "  "
 // cell is the text between two bars; \| is a bar in it.
 var cell = regexp.MustCompile(`(?:\\\||[^|])+`)
 
-// writeTable writes a table whose columns are as wide as what is in them. Where that is
-// too much, the widest ones are wrapped.
+// writeTable writes a table with columns that fit their content. If it is too wide, the widest
+// columns are wrapped.
 func writeTable(b *strings.Builder, lines []string, width int) {
 	var rows [][]string
 	for _, line := range lines {

@@ -7,10 +7,11 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// Text is Markdown as text for a terminal of so many columns. Code stays as it is, also
-// where it is wider. Headings and bold words have the codes that make them bold there:
-// ansi.Strip takes those away. It knows what the pages use: headings, paragraphs, lists,
-// tables, fenced code, comments, links and bold text.
+// Text renders Markdown for a terminal of the given width. Code is never wrapped. Headings and bold
+// text use ANSI codes, which ansi.Strip removes.
+//
+// It supports what the pages use: headings, paragraphs, lists, tables, fenced code, comments, links
+// and bold text.
 func Text(markdown string, width int) string {
 	var b strings.Builder
 	lines := strings.Split(strings.TrimSpace(markdown), "\n")
@@ -34,7 +35,8 @@ var (
 	item    = regexp.MustCompile(`^( *)([-*]|[0-9]+\.) +`)
 )
 
-// blockLength is how many lines belong together: code, a table, a paragraph, a list's item.
+// blockLength returns the number of lines of the first block: code, a table, a paragraph or a list
+// item.
 func blockLength(lines []string) int {
 	first := lines[0]
 	n := 1
@@ -99,11 +101,11 @@ func writeBlock(b *strings.Builder, lines []string, width int) {
 	}
 }
 
-// marked is what inline text is taken apart at: code, a link, bold text.
+// marked matches inline markup: code, a link or bold text.
 var marked = regexp.MustCompile("`[^`]*`|\\[((?:[^\\]`]|`[^`]*`)+)\\]\\(([^)\\s]+)\\)|\\*\\*((?:[^*`]|`[^`]*`)+)\\*\\*")
 
-// inline is text without marks, but for those of code. A link to a page names the command
-// that shows it; one to a file names it from the top of the repository.
+// inline renders inline markup, and keeps the backticks of code. A link to a page becomes its help
+// command; a link to a file becomes its path in the repository.
 func inline(text string) string {
 	return marked.ReplaceAllStringFunc(text, func(found string) string {
 		parts := marked.FindStringSubmatch(found)
@@ -111,7 +113,7 @@ func inline(text string) string {
 		case '`':
 			return found
 		case '*':
-			return word.ReplaceAllStringFunc(inline(parts[3]), bold) // each, as a line may end between them
+			return word.ReplaceAllStringFunc(inline(parts[3]), bold) // word by word, because lines may wrap between them
 		}
 		label, target := parts[1], parts[2]
 		file, _, _ := strings.Cut(target, "#")
@@ -133,7 +135,7 @@ func bold(text string) string {
 	return ansi.NewStyle().Bold().Styled(text)
 }
 
-// word is what stays on one line: code does, with its blanks.
+// word matches text that is not wrapped: a word, or inline code including its spaces.
 var word = regexp.MustCompile("(?:`[^`]*`|\\S)+")
 
 // wrap breaks text into lines. Only a word that is wider makes a line wider.

@@ -12,8 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// usualCommands are those every machine knows. They take the options that drover
-// uses and refuse all others.
+// usualCommands returns the default handlers. They accept only the options that drover uses.
 func usualCommands() map[string]Handler {
 	return map[string]Handler{
 		"drover-write-files": writeFiles,
@@ -45,9 +44,8 @@ func fail(exit int, format string, args ...any) host.Result {
 
 func out(s string) host.Result { return host.Result{Stdout: []byte(s)} }
 
-// refused is an option that no handler plays: it looks like a failure of the
-// command, with words that say whose it is.
-func refused(c Call) host.Result { return fail(64, "hosttest: %q is not played; add it", c.Argv) }
+// refused is the result of a call that the handler does not simulate.
+func refused(c Call) host.Result { return fail(64, "hosttest: %q is not simulated; add it", c.Argv) }
 
 // options splits flags of single letters from operands.
 func options(c Call, letters string) (flags string, operands []string, ok bool) {
@@ -69,7 +67,8 @@ func options(c Call, letters string) (flags string, operands []string, ok bool) 
 	return flags, operands, true
 }
 
-// writeFiles plays the transport's script of that name: all or none.
+// writeFiles simulates the script drover-write-files. It writes nothing unless all content has
+// arrived.
 func writeFiles(s *State, c Call) host.Result {
 	if len(c.Argv) < 2 || c.Argv[1] != strconv.Itoa((len(c.Argv)-2)/4) || len(c.Argv)%4 != 2 {
 		return refused(c)

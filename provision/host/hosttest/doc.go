@@ -1,10 +1,7 @@
-// Package hosttest plays hosts in tests: a machine with files, units, sysctls
-// and packages that remembers what is done to it.
+// Package hosttest simulates a host for tests: files, units, sysctls and packages, with a record of
+// all operations. A Host is a host.Writer. Serve puts it behind a real SSH server on loopback, with
+// configurable sudo, latency and connection faults.
 //
-// A Host is a host.Writer. Serve puts the same machine behind a real SSH server
-// on the loopback, with sudo, latency and broken connections as asked for.
-//
-// It accepts nothing on trust. A command without a handler fails the test; a
-// Probe that changes the machine fails the test and is undone. It is the second
-// importer of x/crypto/ssh and pkg/sftp, and is itself imported by tests only.
+// The simulation is strict. A command without a handler fails the test, and so does a Probe that
+// changes the machine.
 package hosttest

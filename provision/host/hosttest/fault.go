@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// What a fault does, and whether the command has taken effect by then.
+// Effect is what a fault does. Moment is when it happens, relative to the command's effect.
 type (
 	Effect string
 	Moment string
@@ -18,9 +18,9 @@ const (
 	Fail Effect = "fail" // an exit code
 	Hang Effect = "hang" // no answer, until the caller gives up
 	Cut  Effect = "cut"  // the connection breaks
-	// The machine loses its power in that moment, and is on again at once.
+	// The machine loses power and boots again at once.
 	Reboot Effect = "reboot"
-	// From then on its disk is full, until Mend; the moment is always Before.
+	// The disk is full until ClearFaults. The moment is always Before.
 	Full Effect = "full"
 
 	Before Moment = ""
@@ -28,7 +28,7 @@ const (
 	Amid   Moment = "amid" // over SSH: in the middle of stdin, or of a file over SFTP
 )
 
-// Fault is something that goes wrong once.
+// Fault is a failure that is injected into one operation.
 type Fault struct {
 	N     int    // with the N-th operation; 0: the first that matches
 	Match string // a part of its argv; "": any
@@ -38,12 +38,11 @@ type Fault struct {
 
 	Exit   int // Fail: the exit code; 1 when 0
 	Stderr string
-	// Struck is called over SSH when it strikes, before the client is told anything;
-	// may be nil.
+	// Struck is called when the fault triggers over SSH, before the client sees it. It may be nil.
 	Struck func()
 }
 
-// Inject makes something go wrong. Each fault strikes once.
+// Inject adds a fault. Each fault triggers once.
 func (h *Host) Inject(f Fault) {
 	if f.Exit == 0 && f.Do == Fail {
 		f.Exit = 1
@@ -67,7 +66,7 @@ func (f Fault) struck() {
 	}
 }
 
-// wait is what the caller of a direct operation sees.
+// wait returns the fault's error for an operation that does not use SSH.
 func (f Fault) wait(ctx context.Context) error {
 	if f.Do == Cut || f.Do == Reboot {
 		return errors.New("hosttest: the connection was cut")

@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// TB is what is needed of a *testing.T.
+// TB is the part of testing.TB that Host uses.
 type TB interface {
 	Helper()
 	Errorf(format string, args ...any)
@@ -23,11 +23,11 @@ type TB interface {
 type Call struct {
 	Argv  []string
 	Stdin []byte
-	// Script is the text of a script of the transport's that is played by name.
+	// Script is the source of a named `sh -c` script. Argv[0] is its name.
 	Script string
 }
 
-// Handler plays a command: it reads and changes the state. A machine runs one
+// Handler simulates a command: it reads and changes the state. A machine runs one
 // handler at a time.
 type Handler func(s *State, c Call) host.Result
 
@@ -42,25 +42,25 @@ type Host struct {
 	scripts  map[string]Handler // by a script's first line
 	ops      []Op
 	faults   []Fault
-	full     bool // there is no room for more files
+	full     bool // the disk is full
 }
 
 var _ host.Writer = (*Host)(nil)
 
-// New makes an empty machine that knows the usual commands.
+// New returns an empty machine with the default handlers.
 func New(tb TB, name string) *Host {
 	return &Host{tb: tb, name: name, state: newState(), commands: maps.Clone(usualCommands()), scripts: map[string]Handler{}}
 }
 
-// Handle teaches the machine a command, by its first word.
+// Handle registers the handler of a command.
 func (h *Host) Handle(argv0 string, f Handler) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.commands[argv0] = f
 }
 
-// Precede has something happen right before a command that the machine knows: by its
-// first word, or by the first line of its script.
+// Precede calls f before an existing handler, which is named by its command or by the first line of
+// its script.
 func (h *Host) Precede(begins string, f func(s *State, c Call)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -75,22 +75,21 @@ func (h *Host) Precede(begins string, f func(s *State, c Call)) {
 	}
 }
 
-// HandleScript teaches it a script that comes over stdin to `sh -s`, by the
-// script's first line.
+// HandleScript registers the handler of the `sh -s` script with this first line.
 func (h *Host) HandleScript(firstLine string, f Handler) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.scripts[firstLine] = f
 }
 
-// Edit changes the machine behind everybody's back.
+// Edit changes the state without recording an operation.
 func (h *Host) Edit(f func(*State)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	f(&h.state)
 }
 
-// State is a copy of what the machine holds.
+// State returns a copy of the machine's state.
 func (h *Host) State() State {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -156,7 +155,7 @@ func exitError(name string, c host.Cmd, res host.Result, err error) error {
 	return &host.ExitError{Host: name, Cmd: c.String(), Exit: res.Exit, Stderr: c.Redact(string(res.Stderr))}
 }
 
-// operate is one operation called directly, with the faults that are due.
+// operate runs an operation without SSH and applies a matching fault.
 func (h *Host) operate(ctx context.Context, c host.Cmd, op Op) (host.Result, error) {
 	lost := func(err error) error {
 		return &host.UnreachableError{Host: h.name, Op: "running " + c.String(), Err: err}
@@ -200,13 +199,13 @@ func (h *Host) operate(ctx context.Context, c host.Cmd, op Op) (host.Result, err
 	return res, nil
 }
 
-// perform lets a handler play a command and records it. Its error is a test's
-// mistake, which has also failed the test.
+// perform runs a command's handler and records the result. An error means misuse of the simulation,
+// and has already failed the test.
 func (h *Host) perform(n int, c Call, under epoch, probe bool) (host.Result, error) {
 	h.tb.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	c, look := lookAfter(c)
+	c, inline := splitProbe(c)
 	f, err := h.handler(c)
 	if err != nil {
 		h.record(n, c.Stdin, 127)
@@ -218,13 +217,13 @@ func (h *Host) perform(n int, c Call, under epoch, probe bool) (host.Result, err
 	if ok {
 		res = f(&h.state, c)
 	}
-	if look != nil && res.Exit == 0 {
-		f, err := h.handler(*look)
+	if inline != nil && res.Exit == 0 {
+		f, err := h.handler(*inline)
 		if err != nil {
 			h.tb.Errorf("%v", err)
 			return host.Result{Exit: 127}, err
 		}
-		res.Stdout = append(res.Stdout, f(&h.state, *look).Stdout...)
+		res.Stdout = append(res.Stdout, f(&h.state, *inline).Stdout...)
 	}
 	h.record(n, c.Stdin, res.Exit)
 	switch changed := !h.state.same(before); {
@@ -244,8 +243,9 @@ func (h *Host) perform(n int, c Call, under epoch, probe bool) (host.Result, err
 	return res, nil
 }
 
-// lookAfter parts a command from the look that it ends with, nil when there is none.
-func lookAfter(c Call) (Call, *Call) {
+// splitProbe separates a command from the probe that is appended to it. The probe is nil if there
+// is none.
+func splitProbe(c Call) (Call, *Call) {
 	const begins = "\nexec sh -c "
 	text := c.Script
 	if text == "" {
@@ -255,14 +255,14 @@ func lookAfter(c Call) (Call, *Call) {
 	if at < 0 {
 		return c, nil
 	}
-	look := strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(text[at+len(begins):]), "'"), "'")
+	inline := strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(text[at+len(begins):]), "'"), "'")
 	if c.Script == "" {
 		c.Stdin = []byte(text[:at+1])
 	}
-	return c, &Call{Argv: []string{"sh", "-s"}, Stdin: []byte(strings.ReplaceAll(look, `'\''`, "'"))}
+	return c, &Call{Argv: []string{"sh", "-s"}, Stdin: []byte(strings.ReplaceAll(inline, `'\''`, "'"))}
 }
 
-// handler finds who plays a command.
+// handler returns the handler of a command.
 func (h *Host) handler(c Call) (Handler, error) {
 	if len(c.Argv) == 0 {
 		return nil, fmt.Errorf("hosttest: %s: a command without words", h.name)

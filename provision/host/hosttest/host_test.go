@@ -207,8 +207,8 @@ func TestUnits(t *testing.T) {
 		"systemctl start kubelet":     {1, "failed"}, // masked
 		"systemctl restart bad":       {1, "port in use"},
 		"systemctl start none":        {5, "not found"},
-		"systemctl isolate kubelet":   {64, "not played"},
-		"systemctl start --dry-run x": {64, "not played"},
+		"systemctl isolate kubelet":   {64, "not simulated"},
+		"systemctl start --dry-run x": {64, "not simulated"},
 	} {
 		_, err := h.Run(context.Background(), host.Cmd{Argv: strings.Fields(argv)})
 		var e *host.ExitError
@@ -341,7 +341,7 @@ func TestFullDiskUntilFree(t *testing.T) {
 	if _, err := h.Run(t.Context(), host.Cmd{Argv: []string{"rm", "-f", "--", "/etc/motd"}}); err != nil {
 		t.Errorf("what takes no room: %v", err)
 	}
-	h.Mend()
+	h.ClearFaults()
 	if err := write("two"); err != nil || h.State().Files["/etc/motd"].Content != "two" {
 		t.Error(err)
 	}

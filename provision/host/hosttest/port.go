@@ -6,9 +6,8 @@ import (
 	"net"
 )
 
-// FreePort is a TCP port on which nobody listens now, for a program that is told where to
-// listen and does so later. It is below those that the kernel hands out (from 32768 on): any
-// process may be given one of them in the meantime.
+// FreePort returns an unused TCP port for a program that will listen on it later. The port is below
+// the ephemeral range (32768 and up), so the kernel does not assign it in the meantime.
 func FreePort() (int, error) {
 	const first, last, tries = 20000, 31999, 100
 	var err error

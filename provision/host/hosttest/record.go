@@ -8,11 +8,10 @@ import (
 	"strings"
 )
 
-// OpKind is how an operation came.
+// OpKind is the interface through which an operation arrived.
 type OpKind string
 
-// The kinds of operations; over SSH they are OpExec, and OpSFTP for a file that
-// is written so.
+// OpExec and OpSFTP arrive over SSH; the others are direct method calls.
 const (
 	OpProbe OpKind = "probe"
 	OpRun   OpKind = "run"
@@ -21,8 +20,7 @@ const (
 	OpSFTP  OpKind = "sftp"
 )
 
-// Op is one operation, as the machine saw it: argv is what everybody on it could
-// read in /proc.
+// Op is a recorded operation. On a real machine, every user could read its Argv in /proc.
 type Op struct {
 	N           int // from 1
 	Kind        OpKind
@@ -34,10 +32,10 @@ type Op struct {
 	StdinSize   int
 	Exit        int
 	Ended       bool // it has an exit code
-	Stopped     bool // the client gave it up and had it stopped
+	Stopped     bool // the client canceled it
 }
 
-// begin notes an operation that has arrived and the fault that is due with it.
+// begin records a new operation, and returns its fault and its number.
 func (h *Host) begin(op Op) (Fault, int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -72,22 +70,21 @@ func (h *Host) stopped(n int) {
 	h.ops[n-1].Stopped = true
 }
 
-// Ops are the operations so far.
+// Ops returns the operations so far.
 func (h *Host) Ops() []Op {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return append([]Op(nil), h.ops...)
 }
 
-// Forget empties the record, for tests that look at what comes next.
+// Forget clears the recorded operations.
 func (h *Host) Forget() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ops = nil
 }
 
-// Leaks says where secrets could be seen: in an argv, and in the files that
-// others may read.
+// Leaks lists the command lines, and the files readable by group or others, that contain a secret.
 func (h *Host) Leaks(secrets ...string) []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

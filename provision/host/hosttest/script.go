@@ -12,8 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// scripted runs the very script that was sent, by this machine's sh, on copies of
-// the files of one directory, which is the script's second argument.
+// scripted runs the script with the real local sh. The directory in its second argument is copied
+// to the local disk before, and back afterwards.
 func scripted(s *State, c Call) host.Result {
 	if c.Script == "" || len(c.Argv) < 3 {
 		return refused(c)
@@ -48,17 +48,17 @@ func (s *State) run(c Call) (host.Result, error) {
 	argv := append([]string{"-c", c.Script}, c.Argv...)
 	argv[4] = copied
 	cmd := exec.Command("sh", argv...)
-	var out, said bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(c.Stdin), &out, &said
+	var out, stderr bytes.Buffer
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(c.Stdin), &out, &stderr
 	var exit *exec.ExitError
 	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
 		return host.Result{}, err
 	}
 	back := func(b []byte) []byte { return bytes.ReplaceAll(b, []byte(copied), []byte(dir)) }
-	return host.Result{Stdout: back(out.Bytes()), Stderr: back(said.Bytes()), Exit: cmd.ProcessState.ExitCode()}, s.take(copied, dir)
+	return host.Result{Stdout: back(out.Bytes()), Stderr: back(stderr.Bytes()), Exit: cmd.ProcessState.ExitCode()}, s.take(copied, dir)
 }
 
-// take has the machine hold what a directory of this machine holds now.
+// take replaces the simulated directory dir with the content of the local directory from.
 func (s *State) take(from, dir string) error {
 	was := map[string]File{}
 	for _, name := range s.Below(dir) {
@@ -97,7 +97,7 @@ func (s *State) take(from, dir string) error {
 	})
 }
 
-// memory is a directory in which nothing waits for a disk, where there is one.
+// memory returns a tmpfs directory, or "" for the default temporary directory.
 func memory() string {
 	if info, err := os.Stat("/dev/shm"); err == nil && info.IsDir() {
 		return "/dev/shm"

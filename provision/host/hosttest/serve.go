@@ -22,14 +22,13 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 )
 
-// Config is how a machine is served. The zero value lets root in with the key
-// that Serve makes.
+// Config configures the SSH server. The zero value accepts root with the key in Server.KeyFile.
 type Config struct {
-	User     string          // who may log in; "root" when empty
-	Keys     []ssh.PublicKey // with which keys; the one in Server.KeyFile when nil
+	User     string          // the login user; "root" when empty
+	Keys     []ssh.PublicKey // authorized keys; the one in Server.KeyFile when nil
 	HostKeys []ssh.Signer    // plain or certified; a new ed25519 key when nil
 	Sudo     Sudo            // for users other than root
-	// WithoutSudo lets such users run commands as themselves, which else is a mistake.
+	// WithoutSudo allows such users to run commands without sudo. Otherwise that fails the test.
 	WithoutSudo bool
 	Latency     time.Duration // of a round trip
 	Banner      string        // that the login shell prints before every command
@@ -39,23 +38,21 @@ type Config struct {
 	MaxSessions int32
 	// NoSFTP is an sshd_config without a Subsystem sftp.
 	NoSFTP bool
-	// Bandwidth of what the machine says, in bytes a second; 0 is no limit.
+	// Bandwidth limits the server's output, in bytes per second; 0 is no limit.
 	Bandwidth int64
-	// DropAfter cuts each connection when the machine has said so many bytes;
-	// 0 is never.
+	// DropAfter cuts each connection after the server has sent this many bytes; 0 is never.
 	DropAfter int64
-	// Dead is a machine whose kernel takes connections and on which nothing
-	// answers any more.
+	// Dead makes the server accept TCP connections but never respond.
 	Dead bool
-	// Tunnel connects to an address as from the machine; a real connection when nil.
-	// Its error is what sshd says.
+	// Tunnel dials the target of a port forwarding; nil uses the real network. Its error is sent to
+	// the client.
 	Tunnel func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // Sudo is how sudo behaves.
 type Sudo struct {
 	Password string // "" is NOPASSWD
-	Cached   bool   // it was given the password a moment ago, and does not ask
+	Cached   bool   // sudo has cached credentials and does not prompt
 	Denied   bool
 	WantsTTY bool // Defaults requiretty
 }
@@ -64,8 +61,8 @@ type Sudo struct {
 type Server struct {
 	Address    string
 	Port       int
-	KnownHosts string // a file that knows the server's keys
-	KeyFile    string // a private key that is let in, when Config has none
+	KnownHosts string // a known_hosts file with the server's keys
+	KeyFile    string // an authorized private key, if Config.Keys is nil
 
 	tb   testing.TB
 	host *Host
@@ -84,16 +81,16 @@ type activity struct {
 	conns map[*slowConn]bool
 	count int
 	busy  int        // connections and sessions that are being served
-	idle  *sync.Cond // told when one of them ends
+	idle  *sync.Cond // signaled when one of them ends
 }
 
 // outage is how a test has degraded a server. Server.mu guards it.
 type outage struct {
 	pace time.Duration
-	// vanished is a machine that is not there.
+	// vanished makes the server close all new connections.
 	vanished bool
 	refuses  int    // connections that are yet to be refused
-	refusal  string // what is said then
+	refusal  string // sent before a refused connection is closed
 }
 
 // Serve puts a machine behind a real SSH server until the test ends.
@@ -175,44 +172,41 @@ func (s *Server) Know(file string) error {
 	return f.Close()
 }
 
-// Passwords are the lines that sudo has read as passwords: nothing else may be
-// among them.
+// Passwords returns all lines that sudo has read as passwords.
 func (s *Server) Passwords() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.tries)
 }
 
-func (s *Server) heard(password string) {
+func (s *Server) recordPassword(password string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.tries = append(s.tries, password)
 }
 
-// Connections is how many were made so far.
+// Connections returns the number of connections so far.
 func (s *Server) Connections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.count
 }
 
-// Open is how many connections there are now.
+// Open returns the number of open connections.
 func (s *Server) Open() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.conns)
 }
 
-// RoundTrips is how often a client has waited for the machine so far, over all
-// its connections: once to be connected, and then for each of the machine's answers
-// to what it had said.
+// RoundTrips returns the number of round trips over all connections: one to connect, and one for
+// each response that follows data from the client.
 func (s *Server) RoundTrips() int64 { return s.turns.Load() }
 
 // CutAll breaks all connections.
 func (s *Server) CutAll() { s.each((*slowConn).close) }
 
-// Settle breaks all connections and waits until nothing that came over them is at
-// work any more.
+// Settle cuts all connections and waits for their handlers to return.
 func (s *Server) Settle() {
 	s.CutAll()
 	s.mu.Lock()
@@ -222,7 +216,7 @@ func (s *Server) Settle() {
 	}
 }
 
-// work does something that Settle waits for.
+// work runs do in a goroutine that Settle waits for.
 func (s *Server) work(do func()) {
 	s.mu.Lock()
 	s.busy++
@@ -252,7 +246,7 @@ func (s *Server) pause() time.Duration {
 	return s.pace
 }
 
-// Freeze makes the machine silent on all connections.
+// Freeze stops responding on all open connections.
 func (s *Server) Freeze() { s.each((*slowConn).freeze) }
 
 func (s *Server) began(marker string, n int) {
@@ -261,7 +255,7 @@ func (s *Server) began(marker string, n int) {
 	s.begun[marker] = n
 }
 
-// stop notes that the client ended a command it had given up.
+// stop records that the client has canceled a command.
 func (s *Server) stop(marker string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -307,15 +301,14 @@ func (s *Server) accept(l net.Listener) {
 	}
 }
 
-// Refuse takes no connection so often, and says this in place of a version, if anything;
-// then it is as before.
+// Refuse closes the next connections, after sending words instead of the SSH version line.
 func (s *Server) Refuse(times int, words string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refuses, s.refusal = times, words
 }
 
-// Vanish ends all connections and takes no more, or takes them again.
+// Vanish cuts all connections and rejects new ones. Vanish(false) accepts them again.
 func (s *Server) Vanish(yes bool) {
 	s.mu.Lock()
 	s.vanished = yes
@@ -338,7 +331,7 @@ func (s *Server) serve(c *slowConn) {
 	}
 	conn, chans, reqs, err := ssh.NewServerConn(c, conf)
 	if err != nil {
-		return // a client that does not trust us or is not let in
+		return // host key verification or authentication failed
 	}
 	go ssh.DiscardRequests(reqs)
 	var sessions atomic.Int32

@@ -61,13 +61,13 @@ func (s *Server) session(c *slowConn, n ssh.NewChannel) {
 	ended.Wait()
 }
 
-// exec plays the login shell, sudo and the wrapper around the command.
+// exec simulates the login shell, sudo and the wrapper around the command.
 func (x *session) exec(line string) {
 	defer x.ch.Close()
 	io.WriteString(x.ch, x.server.conf.Banner)
 	res, err := x.shell(line)
 	if err != nil {
-		return // hung or cut: nothing is said
+		return // hung or cut: no response
 	}
 	x.ch.Write(res.Stdout)
 	x.ch.Stderr().Write(res.Stderr)
@@ -118,14 +118,14 @@ func (x *session) shell(line string) (host.Result, error) {
 	return x.command(line, marker, argv[4:])
 }
 
-// command plays the command itself, and what goes wrong with it.
+// command runs the unwrapped command and applies a matching fault.
 func (x *session) command(line, marker string, argv []string) (host.Result, error) {
 	h := x.server.host
 	under, argv := unguarded(argv)
 	script := ""
 	op := Op{Kind: OpExec, Line: line, Argv: argv}
 	if len(argv) > 3 && argv[0] == "sh" && argv[1] == "-c" && strings.HasPrefix(argv[2], ": drover-") {
-		script, op.Argv = argv[2], argv[3:] // the transport's own scripts are played by name
+		script, op.Argv = argv[2], argv[3:] // named scripts are dispatched by their $0
 	}
 	switch {
 	case op.Argv[0] == "drover-write-files" && len(op.Argv) > 2:
@@ -188,7 +188,7 @@ func (x *session) stop(f Fault) error {
 	return errors.New("hosttest: broken on purpose")
 }
 
-// sudo plays sudo's questions. It gives what is to be run, or how it ended.
+// sudo simulates sudo and its prompts. It returns the command to run, or nil and sudo's failure.
 func (x *session) sudo(args []string) (argv []string, _ host.Result) {
 	conf, user := x.server.conf.Sudo, x.server.conf.User
 	ask, prompt := false, ""
@@ -225,7 +225,7 @@ func (x *session) sudo(args []string) (argv []string, _ host.Result) {
 		if err != nil {
 			return nil, fail(1, "sudo: no password was provided\nsudo: %d incorrect password attempt", try)
 		}
-		x.server.heard(strings.TrimSuffix(got, "\n"))
+		x.server.recordPassword(strings.TrimSuffix(got, "\n"))
 		if strings.TrimSuffix(got, "\n") == conf.Password {
 			return args[1:], host.Result{}
 		}
@@ -234,7 +234,7 @@ func (x *session) sudo(args []string) (argv []string, _ host.Result) {
 	return nil, fail(1, "sudo: 3 incorrect password attempts")
 }
 
-// forward plays a direct-tcpip tunnel.
+// forward simulates a direct-tcpip tunnel.
 func (s *Server) forward(n ssh.NewChannel) {
 	var p struct {
 		Addr   string

@@ -15,11 +15,11 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// userFiles serves the machine's files over SFTP to the user who has logged in,
-// as far as drover goes: new files in directories of the user's own.
+// userFiles is the SFTP server. It supports only what drover does: creating files in a directory
+// that the login user owns.
 type userFiles struct{ *session }
 
-// sftp plays the subsystem.
+// sftp simulates the subsystem.
 func (x *session) sftp() {
 	defer x.ch.Close()
 	f := userFiles{x}
@@ -27,11 +27,11 @@ func (x *session) sftp() {
 }
 
 func (f userFiles) refused(r *sftp.Request) error {
-	f.server.tb.Errorf("hosttest: SFTP %s of %s is not played; add it", r.Method, r.Filepath)
+	f.server.tb.Errorf("hosttest: SFTP %s of %s is not simulated; add it", r.Method, r.Filepath)
 	return sftp.ErrSSHFxOpUnsupported
 }
 
-// Fileread, Filecmd and Filelist are not played.
+// Fileread, Filecmd and Filelist are not simulated.
 func (f userFiles) Fileread(r *sftp.Request) (io.ReaderAt, error)   { return nil, f.refused(r) }
 func (f userFiles) Filecmd(r *sftp.Request) error                   { return f.refused(r) }
 func (f userFiles) Filelist(r *sftp.Request) (sftp.ListerAt, error) { return nil, f.refused(r) }
@@ -67,7 +67,7 @@ func (f userFiles) Filewrite(r *sftp.Request) (io.WriterAt, error) {
 	return &upFile{userFiles: f, name: r.Filepath, n: n, fault: fault}, nil
 }
 
-// strike lets a fault happen; its error is what SFTP says of it.
+// strike applies a fault and returns the error for the SFTP client.
 func (f userFiles) strike(fault Fault, n int) error {
 	if fault.Do == Fail {
 		f.server.host.finish(n, nil, fault.Exit)
@@ -104,8 +104,8 @@ func (f *upFile) WriteAt(b []byte, at int64) (int, error) {
 	return len(b), nil
 }
 
-// Close is the end of the file, or of the connection: what came stays. A file
-// that was removed meanwhile has no name to come back by.
+// Close stores the data received so far, also after a lost connection. It does not recreate a file
+// that was removed in the meantime.
 func (f *upFile) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -123,8 +123,8 @@ func (f *upFile) Close() error {
 	return nil
 }
 
-// keep plays the stage of an upload: it lives until its stdin ends, also by a
-// cut, and takes the directory with it.
+// keep simulates drover-stage, which keeps the staging directory of an upload until its stdin is
+// closed or the connection is lost.
 func (x *session) keep(n int, argv []string, under epoch) (host.Result, error) {
 	res, err := x.server.host.perform(n, Call{Argv: argv}, under, false)
 	if err != nil || res.Exit != 0 {

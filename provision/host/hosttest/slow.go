@@ -7,25 +7,24 @@ import (
 	"time"
 )
 
-// slowConn delays what the server says by a round trip's time and by what its
-// bandwidth takes, and can stop answering altogether.
+// slowConn adds latency and a bandwidth limit to the server's output, and can stop responding.
 type slowConn struct {
 	net.Conn
-	delay time.Duration
-	rate  int64 // bytes a second; 0 is no limit
-	drop  int64 // ends after so many bytes; 0 is never
-	queue chan parcel
-	done  chan struct{}
-	turns *atomic.Int64
-	heard atomic.Bool // the client has spoken since it was last answered
+	delay    time.Duration
+	rate     int64 // bytes a second; 0 is no limit
+	drop     int64 // ends after so many bytes; 0 is never
+	queue    chan packet
+	done     chan struct{}
+	turns    *atomic.Int64
+	received atomic.Bool // the client has sent data since the last response
 
 	once   sync.Once
 	mu     sync.Mutex
 	frozen bool
-	free   time.Time // when the line has carried what was said so far
+	free   time.Time // when all queued data will have been sent
 }
 
-type parcel struct {
+type packet struct {
 	due  time.Time
 	data []byte
 }
@@ -33,16 +32,16 @@ type parcel struct {
 func newSlowConn(c net.Conn, conf Config, turns *atomic.Int64) *slowConn {
 	s := &slowConn{
 		Conn: c, delay: conf.Latency, rate: conf.Bandwidth, drop: conf.DropAfter, frozen: conf.Dead,
-		queue: make(chan parcel, 1024), done: make(chan struct{}), turns: turns,
+		queue: make(chan packet, 1024), done: make(chan struct{}), turns: turns,
 	}
-	turns.Add(1) // to be connected
+	turns.Add(1) // the TCP handshake
 	if s.queued() {
 		go s.deliver()
 	}
 	return s
 }
 
-// queued is whether what is said waits in line before it goes out.
+// queued reports whether output is delayed.
 func (s *slowConn) queued() bool { return s.delay > 0 || s.rate > 0 }
 
 func (s *slowConn) deliver() {
@@ -53,7 +52,7 @@ func (s *slowConn) deliver() {
 			if s.isFrozen() {
 				continue
 			}
-			if _, err := s.say(p.data); err != nil {
+			if _, err := s.send(p.data); err != nil {
 				s.Close()
 			}
 		case <-s.done:
@@ -62,8 +61,8 @@ func (s *slowConn) deliver() {
 	}
 }
 
-// say puts bytes on the line.
-func (s *slowConn) say(b []byte) (int, error) {
+// send writes to the connection, up to the limit of Config.DropAfter.
+func (s *slowConn) send(b []byte) (int, error) {
 	if s.drop > 0 {
 		s.mu.Lock()
 		last := int64(len(b)) >= s.drop
@@ -82,28 +81,28 @@ func (s *slowConn) say(b []byte) (int, error) {
 }
 
 func (s *slowConn) Write(b []byte) (int, error) {
-	if s.heard.Swap(false) {
+	if s.received.Swap(false) {
 		s.turns.Add(1)
 	}
 	switch {
 	case s.isFrozen():
 		return len(b), nil
 	case !s.queued():
-		n, err := s.say(b)
+		n, err := s.send(b)
 		if err != nil {
 			s.Close()
 		}
 		return n, err
 	}
 	select {
-	case s.queue <- parcel{s.due(len(b)), append([]byte(nil), b...)}:
+	case s.queue <- packet{s.due(len(b)), append([]byte(nil), b...)}:
 		return len(b), nil
 	case <-s.done:
 		return 0, net.ErrClosed
 	}
 }
 
-// due is when the last of so many bytes arrives.
+// due returns when a write of this size arrives.
 func (s *slowConn) due(size int) time.Time {
 	now := time.Now()
 	if s.rate > 0 {
@@ -129,7 +128,7 @@ func (s *slowConn) Read(b []byte) (int, error) {
 		return 0, net.ErrClosed
 	}
 	if n > 0 {
-		s.heard.Store(true)
+		s.received.Store(true)
 	}
 	return n, err
 }
@@ -141,7 +140,7 @@ func (s *slowConn) Close() error {
 	return s.Conn.Close()
 }
 
-// freeze is a machine that has lost its power: no answer, no reset either.
+// freeze simulates a power loss: no responses, and no TCP reset.
 func (s *slowConn) freeze() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

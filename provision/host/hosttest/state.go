@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// State is all that a machine holds. Handlers get it to read and to change.
+// State is the state of a machine, which handlers read and change.
 type State struct {
 	Files    map[string]File // by clean absolute name; "/" is always a directory
 	Units    map[string]Unit // by full name: kubelet.service
@@ -26,7 +26,7 @@ type State struct {
 	staged int // directories for uploads so far
 }
 
-// Kind is what a name in the file system is.
+// Kind is the type of a file.
 type Kind string
 
 // The kinds of files a machine knows.
@@ -36,7 +36,7 @@ const (
 	Symlink   Kind = "symlink"
 )
 
-// File is a name in the file system.
+// File is an entry of the file system.
 type File struct {
 	Kind    Kind
 	Content string // of a regular file
@@ -70,7 +70,7 @@ func (s State) clone() State {
 	return s
 }
 
-// same is whether two states hold the same.
+// same reports whether two states are equal.
 func (s State) same(o State) bool {
 	return maps.Equal(s.Files, o.Files) && maps.Equal(s.Units, o.Units) && maps.Equal(s.Sysctls, o.Sysctls) &&
 		maps.Equal(s.Packages, o.Packages) && s.Now.Equal(o.Now) && s.Reloads == o.Reloads
@@ -103,7 +103,7 @@ func (s *State) put(name string, f File) error {
 	return nil
 }
 
-// MakeDirs makes a directory and its parents (0755 root:root) where they are not.
+// MakeDirs creates a directory and missing parents, with mode 0755 and owner root:root.
 func (s *State) MakeDirs(name string) error {
 	name = path.Clean(name)
 	f, at, err := s.Resolve(name)
@@ -122,8 +122,7 @@ func (s *State) MakeDirs(name string) error {
 	return nil
 }
 
-// Entry is the name itself, a symlink or not, in the real directory that holds
-// it.
+// Entry resolves the symlinks in name's directory, but not in its last element.
 func (s *State) Entry(name string) string {
 	name = path.Clean(name)
 	if _, dir, err := s.Resolve(path.Dir(name)); err == nil && name != "/" {
@@ -132,8 +131,7 @@ func (s *State) Entry(name string) string {
 	return name
 }
 
-// Resolve follows symlinks, also those on the way, and gives the file and its
-// real name.
+// Resolve follows all symlinks, and returns the file and its real path.
 func (s *State) Resolve(name string) (File, string, error) {
 	left := 40
 	return s.resolve(path.Clean(name), &left)
@@ -167,7 +165,7 @@ func (s *State) resolve(name string, left *int) (File, string, error) {
 	return f, name, nil
 }
 
-// Below are the names in and under a directory, itself included, sorted.
+// Below returns dir and all paths below it, sorted.
 func (s *State) Below(dir string) []string {
 	dir = path.Clean(dir)
 	var names []string

@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// systemctl plays the verbs that drover uses, on units without dependencies.
+// systemctl simulates the verbs that drover uses, on units without dependencies.
 func systemctl(s *State, c Call) host.Result {
 	verb, now, quiet := "", false, false
 	var units, props []string
@@ -70,7 +70,7 @@ func systemctl(s *State, c Call) host.Result {
 	return res
 }
 
-// apply does a verb to one unit.
+// apply runs a systemctl command on one unit.
 func (u *Unit) apply(s *State, verb string, now bool) (word string, exit int) {
 	switch verb {
 	case "is-active":
@@ -152,7 +152,7 @@ func show(s *State, units, props []string) host.Result {
 					value = fmt.Sprint(u.Started.UnixMicro())
 				}
 			default:
-				return fail(64, "hosttest: systemctl show -p %s is not played; add it", p)
+				return fail(64, "hosttest: systemctl show -p %s is not simulated; add it", p)
 			}
 			fmt.Fprintf(&b, "%s=%s\n", p, value)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// upload is an upload called directly: file, mode, owner, size, digest.
+// upload simulates an upload without SSH. Arguments: file, mode, owner, size, digest.
 func upload(s *State, c Call) host.Result {
 	if len(c.Argv) != 6 {
 		return refused(c)
@@ -20,11 +20,11 @@ func upload(s *State, c Call) host.Result {
 	return s.arrive(c.Argv[1:], string(c.Stdin))
 }
 
-// staged begins the line on which the directory is named.
+// staged is the prefix of the output line that names the staging directory.
 const staged = "drover-staged: "
 
-// stage makes the directory that an upload over SFTP goes through: file, user.
-// The session removes it when its stdin ends.
+// stage creates the staging directory of an SFTP upload. Arguments: file, user. The session removes
+// it when its stdin ends.
 func stage(s *State, c Call) host.Result {
 	if len(c.Argv) != 3 {
 		return refused(c)
@@ -38,13 +38,14 @@ func stage(s *State, c Call) host.Result {
 			delete(s.Files, n)
 		}
 	}
-	s.staged++ // as with mktemp, no name comes twice: an upload that was cut may end after the next has begun
+	s.staged++ // names are unique, because an interrupted upload may clean up after the next has begun
 	made := fmt.Sprintf("%s.%d", old, s.staged)
 	s.Files[made] = File{Kind: Directory, Mode: 0o700, Owner: c.Argv[2] + ":root", Mtime: s.Now}
 	return out(staged + made + "\n")
 }
 
-// place gives what was sent its name: directory, file, mode, owner, size, digest.
+// place moves an uploaded file to its destination. Arguments: directory, file, mode, owner, size,
+// digest.
 func place(s *State, c Call) host.Result {
 	if len(c.Argv) != 7 {
 		return refused(c)
@@ -62,7 +63,7 @@ func place(s *State, c Call) host.Result {
 	return s.arrive(c.Argv[2:], sent.Content)
 }
 
-// arrive writes content whose size and digest are as announced.
+// arrive checks the size and digest of content, and writes the file.
 func (s *State) arrive(argv []string, content string) host.Result {
 	name, owner, size, want := argv[0], argv[2], argv[3], argv[4]
 	mode, err := strconv.ParseUint(argv[1], 8, 32)

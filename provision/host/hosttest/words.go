@@ -5,9 +5,8 @@ import (
 	"strings"
 )
 
-// words splits a command line as a shell would that is given nothing to expand:
-// an unquoted character that means something to a shell is refused, because a
-// line that depends on it is a line that was not quoted.
+// words splits a command line as a shell would. It rejects unquoted metacharacters, which indicate
+// a quoting bug.
 func words(line string) ([]string, error) {
 	var all []string
 	var word strings.Builder

@@ -81,7 +81,7 @@ func TestPuppetDBIsNotQueriedWithoutNeed(t *testing.T) {
 // One warning is enough for all hosts, and a host that is given up does not wait for the answer.
 func TestPuppetDBDoesNotAnswer(t *testing.T) {
 	pdb := puppetdbtest.ServePlain(t)
-	pdb.Make(puppetdbtest.Trouble{Hang: true})
+	pdb.Inject(puppetdbtest.Fault{Hang: true})
 	f := attesting(pdb, 2, nil)
 	given, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("given up"))
@@ -89,7 +89,7 @@ func TestPuppetDBDoesNotAnswer(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 
-	pdb.Make(puppetdbtest.Trouble{Status: 500})
+	pdb.Inject(puppetdbtest.Fault{Status: 500})
 	warned := make(chan string, 10)
 	f = attesting(pdb, 2, func(text string) { warned <- text })
 	f.prefetchHostKeys(t.Context(), f.cluster.KubeNodes)

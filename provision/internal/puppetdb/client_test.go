@@ -131,28 +131,28 @@ func TestKeys(t *testing.T) {
 func TestTrouble(t *testing.T) {
 	s := puppetdbtest.Serve(t, puppetdbtest.Host("n1.example.net", "prod1", "kube_node", "10.90.0.21"))
 	for name, c := range map[string]struct {
-		trouble puppetdbtest.Trouble
+		trouble puppetdbtest.Fault
 		words   string
 		as      any
 	}{
-		"refused":               {puppetdbtest.Trouble{Status: 403}, "403 Forbidden: something is wrong here", new(*host.AuthError)},
-		"broken":                {puppetdbtest.Trouble{Status: 500}, "500 Internal Server Error", nil},
-		"broken at the second":  {puppetdbtest.Trouble{Entity: "nodes", Status: 503}, "for nodes: it answers 503", nil},
-		"cut":                   {puppetdbtest.Trouble{Cut: true}, "it is truncated", new(*puppetdb.AnswerError)},
-		"cut at the second":     {puppetdbtest.Trouble{Entity: "nodes", Cut: true}, "it is truncated", new(*puppetdb.AnswerError)},
-		"no list":               {puppetdbtest.Trouble{Raw: `{"error": "x"}`}, "it is not a list", new(*puppetdb.AnswerError)},
-		"no JSON":               {puppetdbtest.Trouble{Raw: "[nonsense]"}, "invalid character", new(*puppetdb.AnswerError)},
-		"empty":                 {puppetdbtest.Trouble{Raw: ""}, "", nil}, // no trouble
-		"two":                   {puppetdbtest.Trouble{Raw: "[][]"}, "something comes after its end", new(*puppetdb.AnswerError)},
-		"no certname":           {puppetdbtest.Trouble{Raw: `[{"timestamp": null}]`}, "row 1: it has no certname", new(*puppetdb.AnswerError)},
-		"a number for it":       {puppetdbtest.Trouble{Raw: `[{"certname": 1}]`}, "row 1:", new(*puppetdb.AnswerError)},
-		"no time":               {puppetdbtest.Trouble{Raw: `[{"certname": "a"}, {"certname": "b", "timestamp": "yesterday"}]`}, "row 2: b: timestamp", new(*puppetdb.AnswerError)},
-		"no map":                {puppetdbtest.Trouble{Raw: `[{"certname": "a", "trusted.extensions": 1}]`}, "trusted.extensions is no map", new(*puppetdb.AnswerError)},
-		"a status without time": {puppetdbtest.Trouble{Entity: "nodes", Raw: `[{"certname": "a", "deactivated": true}]`}, "a: deactivated", new(*puppetdb.AnswerError)},
-		"a row without end":     {puppetdbtest.Trouble{Raw: `[{"certname": "` + strings.Repeat("a", 5<<20)}, "it is too large", new(*puppetdb.AnswerError)},
+		"refused":               {puppetdbtest.Fault{Status: 403}, "403 Forbidden: something is wrong here", new(*host.AuthError)},
+		"broken":                {puppetdbtest.Fault{Status: 500}, "500 Internal Server Error", nil},
+		"broken at the second":  {puppetdbtest.Fault{Entity: "nodes", Status: 503}, "for nodes: it answers 503", nil},
+		"cut":                   {puppetdbtest.Fault{Cut: true}, "it is truncated", new(*puppetdb.AnswerError)},
+		"cut at the second":     {puppetdbtest.Fault{Entity: "nodes", Cut: true}, "it is truncated", new(*puppetdb.AnswerError)},
+		"no list":               {puppetdbtest.Fault{Raw: `{"error": "x"}`}, "it is not a list", new(*puppetdb.AnswerError)},
+		"no JSON":               {puppetdbtest.Fault{Raw: "[nonsense]"}, "invalid character", new(*puppetdb.AnswerError)},
+		"empty":                 {puppetdbtest.Fault{Raw: ""}, "", nil}, // no trouble
+		"two":                   {puppetdbtest.Fault{Raw: "[][]"}, "something comes after its end", new(*puppetdb.AnswerError)},
+		"no certname":           {puppetdbtest.Fault{Raw: `[{"timestamp": null}]`}, "row 1: it has no certname", new(*puppetdb.AnswerError)},
+		"a number for it":       {puppetdbtest.Fault{Raw: `[{"certname": 1}]`}, "row 1:", new(*puppetdb.AnswerError)},
+		"no time":               {puppetdbtest.Fault{Raw: `[{"certname": "a"}, {"certname": "b", "timestamp": "yesterday"}]`}, "row 2: b: timestamp", new(*puppetdb.AnswerError)},
+		"no map":                {puppetdbtest.Fault{Raw: `[{"certname": "a", "trusted.extensions": 1}]`}, "trusted.extensions is no map", new(*puppetdb.AnswerError)},
+		"a status without time": {puppetdbtest.Fault{Entity: "nodes", Raw: `[{"certname": "a", "deactivated": true}]`}, "a: deactivated", new(*puppetdb.AnswerError)},
+		"a row without end":     {puppetdbtest.Fault{Raw: `[{"certname": "` + strings.Repeat("a", 5<<20)}, "it is too large", new(*puppetdb.AnswerError)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s.Make(c.trouble)
+			s.Inject(c.trouble)
 			nodes, _, err := hosts(open(t, access(s)))
 			if c.words == "" {
 				if err != nil {
@@ -169,7 +169,7 @@ func TestTrouble(t *testing.T) {
 
 func TestDeadline(t *testing.T) {
 	s := puppetdbtest.Serve(t)
-	s.Make(puppetdbtest.Trouble{Hang: true})
+	s.Inject(puppetdbtest.Fault{Hang: true})
 	ctx, cancel := context.WithTimeoutCause(context.Background(), 50*time.Millisecond, errors.New("it took too long"))
 	defer cancel()
 	_, err := open(t, access(s)).Keys(ctx, []string{"a"})
@@ -181,7 +181,7 @@ func TestDeadline(t *testing.T) {
 
 func TestTrust(t *testing.T) {
 	s, other := puppetdbtest.Serve(t), puppetdbtest.Serve(t)
-	cert, key := s.Stranger(t)
+	cert, key := s.UntrustedCert(t)
 	for name, c := range map[string]struct {
 		a     puppetdb.Access
 		words string

@@ -2,9 +2,8 @@ package hosttest
 
 import "strings"
 
-// Reboot is what a machine is after it has lost its power: what was enabled runs,
-// what was only started does not, and of the settings of the kernel those hold that
-// a file has. Whoever is connected is not cut off: that is the server's.
+// Reboot simulates a power cycle: only enabled units run, /run and /tmp are empty, and sysctls are
+// loaded from /etc/sysctl.d. It does not cut connections; see Server.CutAll.
 func (h *Host) Reboot() {
 	h.Edit(func(s *State) {
 		for name, u := range s.Units {
@@ -29,23 +28,21 @@ func (h *Host) Reboot() {
 	})
 }
 
-// Mend makes room on a disk that was full, and has nothing go wrong any more that
-// was to and did not.
-func (h *Host) Mend() {
+// ClearFaults frees a full disk and removes all pending faults.
+func (h *Host) ClearFaults() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.full, h.faults = false, nil
 }
 
-// Restore makes the machine one that holds just this, to which nothing was done and
-// nothing is to happen.
+// Restore replaces the state, and clears the recorded operations and all faults.
 func (h *Host) Restore(s State) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.state, h.ops, h.faults, h.full = s.clone(), nil, nil, false
 }
 
-// holdsMoreThan is whether there is a file that was not there before, or was another.
+// holdsMoreThan reports whether a file was created or its content changed.
 func (s State) holdsMoreThan(before State) bool {
 	for name, f := range s.Files {
 		if old, had := before.Files[name]; !had || old.Content != f.Content {

@@ -8,13 +8,13 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// epoch is the fleet's lock that a command is under.
+// epoch is the fencing token of a command.
 type epoch struct {
 	dir string
-	n   uint64 // 0: under none
+	n   uint64 // 0: the command is not fenced
 }
 
-// unguarded takes the transport's guard off a command.
+// unguarded splits a command into its fencing token and the wrapped command.
 func unguarded(argv []string) (epoch, []string) {
 	if len(argv) < 9 || argv[0] != "env" || argv[5] != "drover-guard" || argv[1] != "DROVER_EPOCH="+argv[6]+"/"+argv[7]+"." {
 		return epoch{}, argv
@@ -26,8 +26,8 @@ func unguarded(argv []string) (epoch, []string) {
 	return epoch{argv[6], n}, argv[8:]
 }
 
-// admit plays the guard: it refuses what a later holder has outrun, and keeps the
-// highest epoch.
+// admit simulates fencing: it rejects a command with an outdated epoch, and records the highest
+// epoch.
 func (s *State) admit(e epoch) (_ host.Result, ok bool) {
 	if e.n == 0 {
 		return host.Result{}, true
@@ -60,8 +60,8 @@ func (s *State) Epoch() (top uint64) {
 	return top
 }
 
-// OfLock reports whether a file is what the fleet's lock leaves on machines, which
-// differs from run to run.
+// OfLock reports whether a file belongs to the fleet's lock or history, and so differs between
+// runs.
 func OfLock(name string) bool {
 	for _, dir := range []string{"lock", "epoch", "history"} {
 		if dir = "/var/lib/drover/" + dir; name == dir || strings.HasPrefix(name, dir+"/") {

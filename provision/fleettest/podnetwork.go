@@ -10,20 +10,19 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// What is played of pods that are spoken to: that somebody is there, at any address of
-// theirs, or nobody.
+// This file simulates the pod network as drover sees it when it verifies a new node: either all pod
+// addresses accept connections, or none does.
 
-// podNet is where pods have their addresses.
+// podNet is the pod CIDR.
 var podNet = netip.MustParsePrefix("10.128.0.0/9")
 
 var errNoAnswer = errors.New("connect: no route to host")
 
-// Mute has no pod answer any more, and tells of each time that one is asked; nil has
-// them answer again.
+// Mute makes all pods unreachable, and calls asked for each connection attempt. nil undoes it.
 func (ms *machines) Mute(asked func()) { ms.muted.Store(&asked) }
 
-// speechless reports whether an address is a pod's that does not answer.
-func (ms *machines) speechless(address string) bool {
+// podUnreachable reports whether address belongs to a pod and Mute is in effect.
+func (ms *machines) podUnreachable(address string) bool {
 	asked := ms.muted.Load()
 	if at, err := netip.ParseAddr(address); err != nil || !podNet.Contains(at) || asked == nil || *asked == nil {
 		return false
@@ -32,8 +31,8 @@ func (ms *machines) speechless(address string) bool {
 	return true
 }
 
-// Police has a policy of Calico's that is about all pods.
-func (cp *controlPlane) Police(name string) {
+// AddNetworkPolicy creates a Calico GlobalNetworkPolicy that selects all pods.
+func (cp *controlPlane) AddNetworkPolicy(name string) {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
 	for _, k := range cp.api.kinds() {
@@ -43,19 +42,19 @@ func (cp *controlPlane) Police(name string) {
 	}
 }
 
-// Notes are the annotations of a Node.
-func (cp *controlPlane) Notes(name string) map[string]any {
+// Annotations returns the annotations of a Node.
+func (cp *controlPlane) Annotations(name string) map[string]any {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
 	notes, _ := metadata(cp.api.objects[nodes]["/"+name])["annotations"].(object)
 	return notes
 }
 
-// Late has a host be found that often without routes to the pods on the others.
-func (ms *machines) Late(name string, often int) { ms.Host(name).late.Store(int32(often)) }
+// DelayRoutes makes the next queries of a host find no routes to the pods on other hosts.
+func (ms *machines) DelayRoutes(name string, queries int) { ms.Host(name).late.Store(int32(queries)) }
 
-// routes are a host's ways to the pods on the others. While it has none, nobody must be
-// led there.
+// routes simulates `ip route`. It fails the test if a host without routes already receives service
+// traffic.
 func (h *Host) routes(*hosttest.State, hosttest.Call) host.Result {
 	if h.late.Add(-1) >= 0 {
 		if at := h.fleet.Nodes()[h.Name]; !strings.Contains(at, "excluded") {

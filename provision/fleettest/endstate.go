@@ -15,10 +15,9 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// End is what the hosts and the API hold in the end, as text, without what differs
-// between two clusters that are the same: keys, serial numbers, times, how often
-// something was started, who held the fleet's lock. Of a certificate it tells whom it
-// is for.
+// End returns the state of all hosts and API objects as text, for comparing the results of runs. It
+// omits what differs between equivalent clusters: keys, serial numbers, times, start counts and
+// lock records. Certificates are reduced to their names and usages.
 func (ms *machines) End() string {
 	var out strings.Builder
 	for _, h := range ms.Hosts {
@@ -32,12 +31,12 @@ func (ms *machines) End() string {
 	return out.String()
 }
 
-// Holds is what of End is about the host, a line for each thing.
+// Holds returns the host's part of End: a line for each file, unit and sysctl.
 func (h *Host) Holds() []string {
 	var out []string
 	s := h.Machine.State()
 	for _, name := range slices.Sorted(maps.Keys(s.Files)) {
-		if hosttest.OfLock(name) || strings.HasPrefix(name, snapshotDir) { // of runs, not of the cluster
+		if hosttest.OfLock(name) || strings.HasPrefix(name, snapshotDir) { // these differ between runs
 			continue
 		}
 		if name == "/var" || name == "/var/lib" { // every real machine has them
@@ -50,7 +49,7 @@ func (h *Host) Holds() []string {
 		out = append(out, fmt.Sprintf("%s enabled=%v active=%v", name, s.Units[name].Enabled, s.Units[name].Active))
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Sysctls)) {
-		if value := s.Sysctls[key]; value != "0" { // else as it is when nobody sets it
+		if value := s.Sysctls[key]; value != "0" { // 0 is the default
 			out = append(out, key+"="+value)
 		}
 	}
@@ -71,8 +70,7 @@ func essence(name string, f hosttest.File) string {
 	return " " + Essence(name, f.Content)
 }
 
-// Essence is what of a file's content must be the same in any cluster of an
-// inventory.
+// Essence reduces a file's content to what is equal in all clusters of one inventory.
 func Essence(name, content string) string {
 	switch {
 	case strings.HasSuffix(name, ".crt"), strings.HasSuffix(name, ".pem"):
@@ -80,30 +78,29 @@ func Essence(name, content string) string {
 	case strings.HasSuffix(name, ".key"), strings.HasSuffix(name, ".pub"), path.Base(name) == "encryption-config.yaml":
 		return fmt.Sprint(content != "")
 	case path.Base(name) == "record.drover":
-		return alike(inOrder(content))
+		return stableDigest(inOrder(content))
 	}
-	return alike(content)
+	return stableDigest(content)
 }
 
-// timeOfWriting begins a record's line of an installed file.
+// timeOfWriting matches the stamp at the start of a line of record.drover.
 const timeOfWriting = `(?m)^\d+(?:\.\d+)+ `
 
-// inOrder is a record of installed files without the times of writing, its lines in
-// an order that does not depend on the file system.
+// inOrder removes the stamps from a record of installed files and sorts its lines.
 func inOrder(record string) string {
 	lines := strings.Split(regexp.MustCompile(timeOfWriting).ReplaceAllString(record, ""), "\n")
 	slices.Sort(lines)
 	return strings.Join(lines, "\n")
 }
 
-// own is what differs between clusters that are the same: digests of keys and the cluster's UID,
-// a time of writing, that of a host's last change, and the registry.
-var own = regexp.MustCompile(
+// volatile matches what differs between equivalent clusters: the cluster's UID, digests of keys,
+// timestamps and the registry's port.
+var volatile = regexp.MustCompile(
 	`(?m)^uid.*$|\b[0-9a-f]{40}(?:[0-9a-f]{24})?\b|` + timeOfWriting + `|"changed": "[^"]*"|http://127\.0\.0\.1:\d+`)
 
-// alike is a digest of a text, the same for those of clusters that are the same.
-func alike(text string) string {
-	return fmt.Sprintf("%.12s", digest(own.ReplaceAllString(text, "…")))
+// stableDigest hashes a text without its volatile parts.
+func stableDigest(text string) string {
+	return fmt.Sprintf("%.12s", digest(volatile.ReplaceAllString(text, "…")))
 }
 
 func certificate(text string) string {
@@ -118,15 +115,15 @@ func certificate(text string) string {
 	return fmt.Sprintf("%q by %q for %v %v, use %v %v", c.Subject, c.Issuer, c.DNSNames, c.IPAddresses, c.KeyUsage, c.ExtKeyUsage)
 }
 
-// Objects are all that the API holds: of a Node with its labels, its taints and whether it is
-// cordoned, of a pod with its node.
+// Objects returns a line for each API object. It includes the labels, taints and cordon of a Node,
+// and the node of a pod.
 func (cp *controlPlane) Objects() []string {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
 	var out []string
 	for k, objects := range cp.api.objects {
 		for name, o := range objects {
-			line := fmt.Sprintf("%s %s %s %s", cmp.Or(k.group, "core"), k.kind, name, Said(o))
+			line := fmt.Sprintf("%s %s %s %s", cmp.Or(k.group, "core"), k.kind, name, SpecDigest(o))
 			switch spec, _ := o["spec"].(object); k {
 			case nodes:
 				line += fmt.Sprintf(" labels=%v taints=%v cordoned=%v", metadata(o)["labels"], spec["taints"], spec["unschedulable"] == true)
@@ -140,11 +137,10 @@ func (cp *controlPlane) Objects() []string {
 	return out
 }
 
-// Said is what of an object is to be so, and neither how it is nor what the API
-// says of it.
-func Said(o map[string]any) string {
+// SpecDigest hashes an object without its status and the metadata that the API server sets.
+func SpecDigest(o map[string]any) string {
 	o = maps.Clone(o)
-	meta := maps.Clone(metadata(o)) // and generation: a taint that comes and goes counts there
+	meta := maps.Clone(metadata(o)) // generation also counts temporary taints
 	for _, own := range []string{"uid", "resourceVersion", "managedFields", "creationTimestamp", "generation"} {
 		delete(meta, own)
 	}
@@ -154,13 +150,13 @@ func Said(o map[string]any) string {
 	if err != nil {
 		return err.Error()
 	}
-	if o["kind"] == definitions.kind { // they are large, and have nothing that differs
+	if o["kind"] == definitions.kind { // CRDs are large and have no volatile parts
 		return fmt.Sprintf("%.12s", digest(string(text)))
 	}
-	return alike(string(text))
+	return stableDigest(string(text))
 }
 
-// UID is that of an object without a namespace, "" when there is none.
+// UID returns the UID of a cluster-scoped object, or "" if it does not exist.
 func (cp *controlPlane) UID(of, name string) string {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
