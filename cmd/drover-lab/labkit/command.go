@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Result is what a command left.
+// Result is the output and exit code of a command.
 type Result struct {
 	Args           []string
 	Stdout, Stderr string
@@ -34,7 +34,7 @@ func resultOf(cmd *exec.Cmd, out, errs fmt.Stringer, took time.Duration) Result 
 	}
 }
 
-// Limit is above what any command takes, a cold component cache included.
+// Limit is the timeout of a command. It allows for an empty component cache.
 const Limit = 50 * time.Minute
 
 // Command is a program with the suite's directories, not started.
@@ -46,10 +46,10 @@ func Command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// Run runs a program to its end, whatever that is.
+// Run runs a program and returns its result. A non-zero exit code does not fail the test.
 func Run(t testing.TB, stdin, program string, args ...string) Result {
 	t.Helper()
-	// Not the test's own context: what cleans up after the test runs, too.
+	// Detach from the test's context, so that commands also work in cleanup functions.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), Limit)
 	defer cancel()
 	cmd := Command(ctx, program, args...)
@@ -61,7 +61,7 @@ func Run(t testing.TB, stdin, program string, args ...string) Result {
 	return r
 }
 
-// Execute runs a command to its end; the error is one of not getting there.
+// Execute runs a command. A non-zero exit code is not an error.
 func Execute(cmd *exec.Cmd) (Result, error) {
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
@@ -75,7 +75,7 @@ func Execute(cmd *exec.Cmd) (Result, error) {
 	return r, nil
 }
 
-// Background is a program that is at work.
+// Background is a running program.
 type Background struct {
 	Stdout, Stderr Output
 	Ended          <-chan struct{}
@@ -132,7 +132,7 @@ type Output struct {
 	b  bytes.Buffer
 }
 
-// Write is for the program.
+// Write implements io.Writer.
 func (o *Output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -154,7 +154,7 @@ func Await(t testing.TB, limit time.Duration, what string, condition func() erro
 	}
 }
 
-// Poll is Await for where there is no test; it returns the last error.
+// Poll is like Await, but returns the last error.
 func Poll(ctx context.Context, limit time.Duration, condition func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -173,7 +173,7 @@ func Poll(ctx context.Context, limit time.Duration, condition func() error) erro
 	}
 }
 
-// Each does the same for every name at once.
+// Each calls do for all names concurrently.
 func Each(names []string, do func(name string)) {
 	var wg sync.WaitGroup
 	for _, n := range names {

@@ -30,13 +30,13 @@ func (l Lab) Command(ctx context.Context, args ...string) *exec.Cmd {
 	return Command(ctx, os.Getenv("DROVER_LAB"), l.Flags(args...)...)
 }
 
-// Run runs drover-lab to its end, whatever that is.
+// Run runs drover-lab and returns its result, with any exit code.
 func (l Lab) Run(t testing.TB, args ...string) Result {
 	t.Helper()
 	return l.RunIn(t, "", args...)
 }
 
-// RunIn is Run with something to read.
+// RunIn is Run with standard input.
 func (l Lab) RunIn(t testing.TB, stdin string, args ...string) Result {
 	t.Helper()
 	return Run(t, stdin, os.Getenv("DROVER_LAB"), l.Flags(args...)...)
@@ -79,9 +79,8 @@ func (l Lab) Namespace(party string) string { return "drover-lab." + l.Name + ".
 // ErrNamespace says that a network namespace could not be entered.
 var ErrNamespace = errors.New("cannot enter the network namespace")
 
-// Within runs f on a thread that is in a network namespace: what f opens belongs
-// to it. The thread goes back then. One that could not stays locked and ends with its
-// goroutine: it cannot carry the namespace elsewhere.
+// Within runs f on a thread in a network namespace, so that its sockets belong to that namespace.
+// If the thread cannot switch back, it stays locked and ends with its goroutine.
 func Within(namespace string, f func() error) error {
 	done := make(chan error, 1)
 	go func() {
@@ -136,7 +135,7 @@ type Artifact struct {
 	Size      int64  `json:"size"`
 }
 
-// Image is one of the registry.
+// Image is an image of the lab's registry.
 type Image struct {
 	Name   string `json:"name"`
 	Digest string `json:"digest"`
@@ -153,7 +152,7 @@ func (l Lab) Components(t testing.TB, sets ...string) Components {
 	return c
 }
 
-// Artifacts are those of all sets.
+// Artifacts returns the artifacts of all sets.
 func (c Components) Artifacts() []Artifact {
 	var all []Artifact
 	for _, s := range c.Sets {
@@ -162,7 +161,7 @@ func (c Components) Artifacts() []Artifact {
 	return all
 }
 
-// Artifact is a component's one.
+// Artifact returns the artifact of a component.
 func (c Components) Artifact(t testing.TB, component string) Artifact {
 	t.Helper()
 	for _, a := range c.Artifacts() {
@@ -174,7 +173,7 @@ func (c Components) Artifact(t testing.TB, component string) Artifact {
 	return Artifact{}
 }
 
-// Image is the one of a name without its tag.
+// Image finds an image by its name without the tag.
 func (c Components) Image(t testing.TB, name string) Image {
 	t.Helper()
 	for _, s := range c.Sets {

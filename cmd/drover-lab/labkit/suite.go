@@ -18,22 +18,22 @@ import (
 	"time"
 )
 
-// workEnv names a suite's scratch directory; set, this process is the one that runs
-// the tests.
+// workEnv holds the suite's scratch directory. It is set only in the child process that runs the
+// tests.
 const workEnv = "DROVER_SUITE_WORK"
 
 // Suite is a set of tests that have labs of their own.
 type Suite struct {
-	// Name is one no other suite has.
+	// Name is unique among suites.
 	Name string
 	// StateDir keeps the suite's labs apart from a user's and other suites'.
 	StateDir string
-	// Binaries are those that are tested: the environment's names for them.
-	// DROVER_LAB, which makes the labs, is always one.
+	// Binaries are the environment variables that name the binaries under test. DROVER_LAB is
+	// always required.
 	Binaries []string
 	Labs     []Lab
-	// Before, when there is one, looks at this machine before the tests. What it
-	// returns looks again once the labs are down.
+	// Before records this machine's state before the tests. The returned function checks it after
+	// the labs are removed. It may be nil.
 	Before func() (after func() error, err error)
 }
 
@@ -75,8 +75,8 @@ func (s Suite) Main(m *testing.M) int {
 }
 
 func (s Suite) supervise() (code int, err error) {
-	// One at a time: suites of a name share labs and networks. The kernel frees an
-	// abstract socket with its process, so no killed suite can lock others out.
+	// Runs of the same suite share labs and networks, so only one may run. The lock is an abstract
+	// socket, which the kernel releases when the process exits.
 	only, err := net.Listen("unix", "@"+s.Name)
 	if err != nil {
 		return 1, fmt.Errorf("another suite %s seems to be running: %w", s.Name, err)
@@ -146,8 +146,7 @@ func runTests(signals <-chan os.Signal) (int, error) {
 	}
 }
 
-// clear removes what suites of this name leave: commands still at work, labs,
-// scratch directories. It fails when anything stays.
+// clear removes the processes, labs and scratch directories of this suite, and fails if any remain.
 func (s Suite) clear() error {
 	errs := []error{s.killLeftovers()}
 	for _, l := range s.Labs {
@@ -162,8 +161,7 @@ func (s Suite) clear() error {
 	}
 	scratch, err := filepath.Glob(filepath.Join(os.TempDir(), s.workPrefix()+"*"))
 	errs = append(errs, err)
-	// Else it may help to find out why; and a directory is not to go with something
-	// mounted in it.
+	// After an error, keep the directories: they help debugging, and may contain mounts.
 	if errors.Join(errs...) == nil {
 		for _, dir := range scratch {
 			errs = append(errs, os.RemoveAll(dir))
@@ -172,9 +170,8 @@ func (s Suite) clear() error {
 	return errors.Join(errs...)
 }
 
-// killLeftovers ends the suite's commands that are still at work: those of its
-// binaries that name one of its directories. What keeps a lab's machines is left
-// to drover-lab.
+// killLeftovers kills the running binaries under test whose arguments name one of the suite's
+// directories. It leaves the machines' supervisors to drover-lab.
 func (s Suite) killLeftovers() error {
 	busy, err := Processes(func(p Process) bool {
 		return slices.ContainsFunc(s.Binaries, func(b string) bool { return p.runs(os.Getenv(b)) }) &&
@@ -189,8 +186,7 @@ func (s Suite) killLeftovers() error {
 	return errors.Join(errs...)
 }
 
-// workPrefix begins the scratch directories' names; not as what labs themselves
-// may leave beside them.
+// workPrefix is the prefix of scratch directories. It differs from the names that labs use.
 func (s Suite) workPrefix() string { return "suite-" + s.Name + "-" }
 
 // WorkDir is the suite's scratch directory.
@@ -214,8 +210,8 @@ func Seed(t testing.TB) int64 {
 	return n
 }
 
-// InTurn skips a step on the days on which it is another's turn: of several that take minutes
-// and go over much of the same ground, each run has one. With DROVER_SOAK each has its turn.
+// InTurn skips a test unless the seed, modulo of, is nth. Slow tests with similar coverage take
+// turns in this way. With DROVER_SOAK all of them run.
 func InTurn(t testing.TB, nth, of int) {
 	t.Helper()
 	if n := Seed(t); !Soak() && int(n%int64(of)) != nth {
@@ -223,7 +219,7 @@ func InTurn(t testing.TB, nth, of int) {
 	}
 }
 
-// Process is one of the process table.
+// Process is an entry of the process table.
 type Process struct {
 	PID    int
 	Args   []string
@@ -239,8 +235,7 @@ func (p Process) Mentions(word string) bool {
 
 func (p Process) runs(program string) bool { return p.Args[0] == program }
 
-// Processes are those the filter keeps. Zombies have ended: their parent has not
-// looked yet.
+// Processes returns the processes for which keep is true, except zombies.
 func Processes(keep func(Process) bool) ([]Process, error) {
 	dirs, err := filepath.Glob("/proc/[0-9]*")
 	if err != nil {
@@ -256,7 +251,7 @@ func Processes(keep func(Process) bool) ([]Process, error) {
 		args, err2 := os.ReadFile(filepath.Join(dir, "cmdline"))
 		groups, err3 := os.ReadFile(filepath.Join(dir, "cgroup"))
 		if errors.Join(err, err2, err3) != nil {
-			continue // it ended while we looked
+			continue // it has exited meanwhile
 		}
 		_, rest, _ := strings.Cut(string(stat), ") ")
 		p := Process{PID: pid, Args: strings.Split(strings.TrimRight(string(args), "\x00"), "\x00"), Groups: string(groups)}

@@ -12,9 +12,9 @@
 //	from bare machines to pods behind BIG-IPs   TestBootstrap, TestThreeMastersTwoNodes
 //	a second apply changes nothing              TestApplyAgainChangesNothing
 //	drift is seen, shown and repaired, alone    TestDrift
-//	a setting restarts only who reads it        TestMaxPodsRestartsKubeletsOnly
+//	a setting restarts only its readers         TestMaxPodsRestartsKubeletsOnly
 //	API servers restart one at a time, unseen   TestThreeMastersTwoNodes
-//	never a second cluster, nobody else's host  TestRefusals, TestThreeMastersTwoNodes
+//	never a second cluster, or a foreign host   TestRefusals, TestThreeMastersTwoNodes
 //	what has no verb is refused, untouched      TestRefusals
 //	a missing fragment takes nothing away       TestThreeMastersTwoNodes
 //	a saved plan is done as it is, or not       TestSavedPlan
@@ -24,12 +24,12 @@
 //	one apply works at a time                   TestLock
 //	without one master all goes on, apply too   TestThreeMastersTwoNodes
 //	masters come, and each can be replaced      TestMastersGrowAndAreReplaced
-//	no secret where anybody else can look       TestSecrets
+//	no secret is readable by other users        TestSecrets
 //	hosts that reach no mirror are sent it all  TestPortsBetweenHosts/bootstrap by push
 //	ports that hosts do not reach are found     TestPortsBetweenHosts
-//	what is wrong is told, with its fix         TestWrongWorlds
+//	problems are reported with a fix            TestWrongWorlds
 //	what does not come up says why              TestEvidence
-//	nodes come and go, and nobody notices       TestNodesComeAndGo
+//	nodes come and go, without any outage       TestNodesComeAndGo
 //	a dead node comes back into nothing         TestNodesComeAndGo
 //	Puppet runs it, feeds it and is left alone  TestPuppet
 //	none of it passes on a broken cluster       TestChecksCanFail

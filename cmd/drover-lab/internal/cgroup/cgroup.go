@@ -64,7 +64,7 @@ func parseMounts(r io.Reader) (Tree, error) {
 	return t, nil
 }
 
-// Version tells people which form was found: "v1", "v2" or "v1 (hybrid)".
+// Version returns "v1", "v2" or "v1 (hybrid)".
 func (t Tree) Version() string {
 	unified := slices.ContainsFunc(t.hierarchies, func(h hierarchy) bool { return h.unified })
 	switch {
@@ -113,8 +113,8 @@ func (h hierarchy) create(group string) error {
 	return nil
 }
 
-// delegate passes a v2 group's controllers on to its children. A controller
-// that cannot be passed on only costs a limit or a figure, never the machine.
+// delegate enables a v2 group's controllers for its children. Errors are ignored: the machine also
+// runs without limits and accounting.
 func (h hierarchy) delegate(dir string) {
 	have, err := os.ReadFile(filepath.Join(dir, "cgroup.controllers"))
 	if err != nil {
@@ -140,7 +140,7 @@ func inherit(parent, dir, file string) error {
 	return os.WriteFile(filepath.Join(dir, file), value, 0)
 }
 
-// Enter moves this process into the group. Children started later are born there.
+// Enter moves this process into the group. Later child processes inherit it.
 func (t Tree) Enter(group string) error { return t.Move(group, os.Getpid()) }
 
 // Move creates the group and moves a process, with all its threads, into it in
@@ -186,7 +186,7 @@ func (t Tree) Procs(group string) ([]int, error) {
 	return pids, nil
 }
 
-// Running reports whether anything lives in the group.
+// Running reports whether the group has any process.
 func (t Tree) Running(group string) (bool, error) {
 	pids, err := t.Procs(group)
 	return len(pids) > 0, err
@@ -211,9 +211,8 @@ func (t Tree) Children(group string) []string {
 	return names
 }
 
-// Kill ends every process in the group and below it, and returns when none is
-// left. A process that is being created while others die is caught by looking
-// again.
+// Kill kills all processes in the group and below it. It repeats until none is left, because
+// processes may fork meanwhile.
 func (t Tree) Kill(ctx context.Context, group string) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
@@ -248,8 +247,8 @@ func (t Tree) Remove(ctx context.Context, group string) error {
 	return nil
 }
 
-// RemoveIfEmpty removes the group where it has neither processes nor children, and
-// tells whether it is gone everywhere.
+// RemoveIfEmpty removes the group from each hierarchy in which it is empty, and reports whether it
+// is gone from all.
 func (t Tree) RemoveIfEmpty(group string) bool {
 	gone := true
 	for _, h := range t.hierarchies {

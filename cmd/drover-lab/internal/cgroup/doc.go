@@ -1,7 +1,6 @@
-// Package cgroup gives every party of a lab a control group of its own, in
-// whichever form the machine has: cgroup v2 alone, v1, or both (hybrid).
+// Package cgroup puts each machine and service of a lab into its own control group. It supports
+// cgroup v1, v2 and the hybrid layout.
 //
-// The groups are what makes a lab sure to be removable: whatever a lab starts,
-// at any depth and however its parent died, stays in the lab's group and can be
-// found and killed there.
+// Control groups make cleanup reliable: every process that a lab starts, even an orphan, stays in
+// the lab's group and can be killed there.
 package cgroup

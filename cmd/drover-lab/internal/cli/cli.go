@@ -45,7 +45,7 @@ func (a *app) labs() lab.Labs {
 	return lab.Labs{Root: state.Root(a.stateDir), Cache: a.cacheDir, Progress: a.streams.Err}
 }
 
-// usageError marks a wrong call: of a flag, an argument, a verb.
+// usageError marks an invalid command, flag or argument.
 type usageError struct{ error }
 
 // Run runs drover-lab with its arguments and returns the exit code.
@@ -94,7 +94,7 @@ a systemd machine for each kube_master and kube_node, a BGP router with a client
 behind it for each bigip, the network between them, and a mirror and registry
 that hold all a cluster installs from.`,
 		SilenceUsage: true, SilenceErrors: true,
-		TraverseChildren:  true, // what is before kubectl is not kubectl's
+		TraverseChildren:  true, // parse the flags before "kubectl" as our own
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 	})
 	root.SetIn(s.In)
@@ -113,8 +113,7 @@ that hold all a cluster installs from.`,
 	return root
 }
 
-// defaultCache is where components keeps theirs; without a home it is a fixed
-// place, because a lab is root's.
+// defaultCache returns the component cache directory, or a fixed path if $HOME is not set.
 func defaultCache() string {
 	cache, err := components.DefaultCache()
 	if err != nil {
@@ -151,7 +150,7 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// absolute is a path that keeps its meaning wherever it is read again.
+// absolute makes a path independent of the working directory.
 func absolute(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		return abs

@@ -32,7 +32,7 @@ the cache has already is not built again. The sets next-kubernetes and next-etcd
 the next patch releases, are built only when they are named.`,
 		RunE: func(c *cobra.Command, given []string) error {
 			labs := a.labs()
-			o := components.Options{Only: given, Progress: labs.Told}
+			o := components.Options{Only: given, Progress: labs.ShowProgress}
 			if download {
 				o.Download = &components.Download{Mirror: mirror, Registry: registry}
 			} else if mirror != "" || registry != "" {
@@ -56,7 +56,7 @@ the next patch releases, are built only when they are named.`,
 	return c
 }
 
-// mirrorFlags are where releases are downloaded from instead of their makers.
+// mirrorFlags adds the flags that redirect downloads from upstream to a mirror.
 func mirrorFlags(c *cobra.Command, mirror, registry *string, when string) {
 	c.Flags().StringVar(mirror, "mirror", "", when+"URL of a mirror that holds releases under HOST/PATH")
 	c.Flags().StringVar(registry, "registry", "", when+"HOST[:PORT] of a registry that stands for all others")

@@ -113,8 +113,7 @@ another one.`,
 	}
 }
 
-// open finds the lab, and in it a machine or one of the other parties that are
-// taken, too.
+// open finds the lab and the machine named party. also lists accepted names that are not machines.
 func (a *app) open(party string, also ...string) (state.Dir, topology.Machine, error) {
 	labs := a.labs()
 	name, err := labs.Find(a.lab)
@@ -129,8 +128,7 @@ func (a *app) open(party string, also ...string) (state.Dir, topology.Machine, e
 	return dir, m, err
 }
 
-// become replaces this process with a program: its terminal, its signals and its
-// exit code are the user's.
+// become replaces this process with a program (execve), which inherits the terminal and signals.
 func become(argv []string) error {
 	path, err := exec.LookPath(argv[0])
 	if err != nil {

@@ -7,8 +7,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
 )
 
-// internal are the programs that keep a lab running. They are this binary, so
-// that a lab needs no second one, and hidden: only drover-lab starts them.
+// internal returns the hidden commands that drover-lab starts as the background processes of a lab.
 func (a *app) internal() *cobra.Command {
 	c := group(&cobra.Command{Use: "internal", Hidden: true, Short: "What drover-lab starts itself"})
 	c.AddCommand(

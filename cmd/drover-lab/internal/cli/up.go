@@ -48,7 +48,7 @@ compiled where their makers cannot be reached.`,
 			if err := labs.Up(c.Context(), o); err != nil {
 				return err
 			}
-			a.goOn(labs, o.Name)
+			a.printNextSteps(labs, o.Name)
 			return nil
 		},
 	}
@@ -104,8 +104,8 @@ func hosts(c *inventory.Cluster) []topology.Host {
 	return hosts
 }
 
-// goOn tells what can be done with a lab that is up.
-func (a *app) goOn(labs lab.Labs, name string) {
+// printNextSteps suggests commands for a lab that is up.
+func (a *app) printNextSteps(labs lab.Labs, name string) {
 	dir := labs.Root.Lab(name)
 	fmt.Fprintf(a.streams.Out, `
 Look around:   drover-lab status

@@ -70,7 +70,7 @@ func (a *app) heal() *cobra.Command {
 	}
 }
 
-// second is the other party of a cut, everyone by default.
+// second returns the other end of a network cut; network.Everyone by default.
 func second(given []string) string {
 	if len(given) == 2 {
 		return given[1]

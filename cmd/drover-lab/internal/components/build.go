@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/gotool"
 )
 
-// progressEvery bounds how often a set tells that it moves on.
+// progressEvery is the minimum interval between progress events.
 const progressEvery = 20 * time.Second
 
 // builder makes sets. The recipes are in an order in which every set comes
@@ -29,12 +29,11 @@ type planned struct {
 	recipe recipe
 	key    string
 	dir    string
-	wanted bool // else it is only needed by one that is
+	wanted bool // false if it is only a dependency
 	record *record
 }
 
-// build makes what is missing, one set after the other: the compiler uses all
-// processors by itself, and two at once would only take each other's memory.
+// build builds the missing sets one at a time, because the compiler already uses all CPUs.
 func (b builder) build(ctx context.Context) (Set, error) {
 	if b.options.Download == nil {
 		var err error
@@ -57,7 +56,7 @@ func (b builder) build(ctx context.Context) (Set, error) {
 				return Set{}, err
 			}
 		} else if p.wanted {
-			b.tell(Event{Kind: Cached, Set: p.recipe.name, Version: p.recipe.version})
+			b.emit(Event{Kind: Cached, Set: p.recipe.name, Version: p.recipe.version})
 		}
 		dirs[p.recipe.name] = p.dir
 		if p.wanted {
@@ -138,18 +137,18 @@ func (b builder) names() []string {
 // make builds or downloads one set under its lock.
 func (b builder) make(ctx context.Context, p planned, dirs map[string]string) (_ *record, err error) {
 	start := time.Now()
-	say := b.sayer(p, start)
+	say := b.throttledProgress(p, start)
 	unlock, err := b.cache.lock(ctx, p.recipe.name, func() {
-		b.tell(Event{Kind: Waiting, Set: p.recipe.name, Version: p.recipe.version, Line: "another process is building it"})
+		b.emit(Event{Kind: Waiting, Set: p.recipe.name, Version: p.recipe.version, Line: "another process is building it"})
 	})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
-	// Whoever had the lock before may have built it.
+	// The previous holder of the lock may have built it.
 	if r, err := load(p.dir); err != nil || r != nil {
 		if r != nil {
-			b.tell(Event{Kind: Cached, Set: p.recipe.name, Version: p.recipe.version, Elapsed: time.Since(start)})
+			b.emit(Event{Kind: Cached, Set: p.recipe.name, Version: p.recipe.version, Elapsed: time.Since(start)})
 		}
 		return r, err
 	}
@@ -158,7 +157,7 @@ func (b builder) make(ctx context.Context, p planned, dirs map[string]string) (_
 	if b.options.Download != nil {
 		doing = "downloading"
 	}
-	b.tell(Event{Kind: Started, Set: p.recipe.name, Version: p.recipe.version, Line: doing})
+	b.emit(Event{Kind: Started, Set: p.recipe.name, Version: p.recipe.version, Line: doing})
 	w := &work{recipe: p.recipe, dir: b.cache.workDir(p.recipe.name), needs: dirs, toolchain: b.goTool, say: say}
 	if err := b.fill(ctx, w); err != nil {
 		// A killed build leaves its directory; one that failed need not.
@@ -177,7 +176,7 @@ func (b builder) make(ctx context.Context, p planned, dirs map[string]string) (_
 	if err != nil {
 		return nil, err
 	}
-	b.tell(Event{Kind: Done, Set: p.recipe.name, Version: p.recipe.version, Elapsed: time.Since(start)})
+	b.emit(Event{Kind: Done, Set: p.recipe.name, Version: p.recipe.version, Elapsed: time.Since(start)})
 	return r, nil
 }
 
@@ -238,14 +237,14 @@ func (b builder) list(ctx context.Context) ([]Status, error) {
 	return out, nil
 }
 
-func (b builder) tell(e Event) {
+func (b builder) emit(e Event) {
 	if b.options.Progress != nil {
 		b.options.Progress(e)
 	}
 }
 
-// sayer tells lines of progress, none too soon after the one before.
-func (b builder) sayer(p planned, start time.Time) func(string) {
+// throttledProgress returns a function that emits at most one line per progressEvery.
+func (b builder) throttledProgress(p planned, start time.Time) func(string) {
 	last := start
 	return func(line string) {
 		now := time.Now()
@@ -253,6 +252,6 @@ func (b builder) sayer(p planned, start time.Time) func(string) {
 			return
 		}
 		last = now
-		b.tell(Event{Kind: Progressed, Set: p.recipe.name, Version: p.recipe.version, Line: line, Elapsed: now.Sub(start)})
+		b.emit(Event{Kind: Progressed, Set: p.recipe.name, Version: p.recipe.version, Line: line, Elapsed: now.Sub(start)})
 	}
 }

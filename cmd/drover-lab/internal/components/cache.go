@@ -14,7 +14,7 @@ import (
 	"github.com/google/renameio/v2"
 )
 
-// recordName is written last: a set's directory without it is not a set.
+// recordName is the manifest. It is written last, and marks the set as complete.
 const recordName = "manifest.json"
 
 // lockPoll is how often a lock that another process holds is tried again.
@@ -47,12 +47,12 @@ func (c Cache) root() string { return filepath.Join(c.Dir, "components") }
 
 func (c Cache) setDir(name, key string) string { return filepath.Join(c.root(), name+"-"+key[:12]) }
 
-// workDir is where a set is put together. There is one per set: who holds the
-// set's lock owns it, so whatever lies there was left by a build that died.
+// workDir is where a set is built. Only the holder of the set's lock uses it, so any existing
+// content is from a build that was killed.
 func (c Cache) workDir(name string) string { return filepath.Join(c.root(), ".building-"+name) }
 
-// lock takes the lock of a set, saying so once when somebody else has it. The
-// kernel releases it with the process, however that ends.
+// lock takes the lock of a set, and calls waiting once if another process holds it. The kernel
+// releases the lock when the process exits.
 func (c Cache) lock(ctx context.Context, name string, waiting func()) (unlock func() error, err error) {
 	if err := os.MkdirAll(c.root(), 0o755); err != nil {
 		return nil, fmt.Errorf("component cache: %w", err)
@@ -118,7 +118,7 @@ func (c Cache) publish(work string, r record) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("component cache: %w", err)
 	}
-	// What the manifest vouches for has to be on disk before the manifest is.
+	// Sync the files before writing the manifest that lists them.
 	if err := syncTree(work); err != nil {
 		return "", fmt.Errorf("component cache: %w", err)
 	}
@@ -126,7 +126,7 @@ func (c Cache) publish(work string, r record) (string, error) {
 		return "", fmt.Errorf("component cache: %w", err)
 	}
 	dir := c.setDir(r.Set, r.Key)
-	// A directory in the way is a set that lost files: load refused it.
+	// An existing directory is an incomplete set, which load has rejected.
 	if err := os.RemoveAll(dir); err != nil {
 		return "", fmt.Errorf("component cache: %w", err)
 	}

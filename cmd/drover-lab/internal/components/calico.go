@@ -40,7 +40,8 @@ func calicoSet(files fs.FS) (recipe, error) {
 			{
 				Component: "calico",
 				Path:      "raw.githubusercontent.com/projectcalico/calico/" + tag + "/manifests/calico.yaml",
-				// Nobody publishes a digest of it; this is the module's, which go.sum guards.
+				// Upstream publishes no digest. This is that of the file in the module, which
+				// go.sum verifies.
 				Pinned: "6fc99a9b18f3b9f878f7981f384c7bb7c869c79a6da11781a2a8d50bef79e2fb",
 			},
 			{

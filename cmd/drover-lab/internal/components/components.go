@@ -36,7 +36,7 @@ type Image struct {
 type Options struct {
 	// Only names the sets wanted; empty means all that a lab needs. Their dependencies are built too.
 	Only []string
-	// Progress is told what happens, from one goroutine; nil discards it.
+	// Progress receives events, from one goroutine. It may be nil.
 	Progress func(Event)
 	// Download fetches upstream's release files instead of compiling.
 	Download *Download
@@ -52,11 +52,11 @@ type Download struct {
 	Client *http.Client
 }
 
-// EventKind is what an Event tells.
+// EventKind is the type of an Event.
 type EventKind int
 
-// The life of a set: it is cached, or it starts, moves on (perhaps waiting for
-// another process that builds it) and is done.
+// A set is either Cached, or goes from Started through Progressed to Done. Waiting means that
+// another process is building it.
 const (
 	Cached EventKind = iota
 	Started
@@ -111,8 +111,8 @@ type Status struct {
 	Images    []Image       `json:"images,omitempty"`
 }
 
-// Build makes the sets that are not in the cache and returns all that were
-// asked for. Two builds at once, of any processes, do the work once.
+// Build builds the sets that are not cached and returns all requested sets. Concurrent builds, also
+// of other processes, share the work.
 func Build(ctx context.Context, cache Cache, o Options) (Set, error) {
 	all, err := recipes(lab.Components)
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 type recipe struct {
 	name    string
 	version string // without a leading v
-	// revision is raised when pack or keep change in a way that changes the result:
-	// nothing else in the key would tell.
+	// revision is part of the cache key. Increase it when a change of pack or keep changes the
+	// result.
 	revision int
 	// optional sets are built and listed only when they are asked for by name.
 	optional bool
@@ -32,7 +32,7 @@ type recipe struct {
 	space    int64    // bytes it takes at its peak, build cache included
 	releases []release
 	images   []string // names with registry and tag
-	keep     []string // programs that sets which need this one are made from, or tests run
+	keep     []string // programs to keep for dependent sets and for tests
 	pack     func(ctx context.Context, w *work) error
 }
 

@@ -27,8 +27,7 @@ func named(name string, set func(fs.FS, string) (recipe, error)) func(fs.FS) (re
 	return func(files fs.FS) (recipe, error) { return set(files, name) }
 }
 
-// recipes are all sets. Small ones come first: what is wrong with a machine
-// shows in the first minute, not in the tenth.
+// recipes returns all sets. Small ones come first, so that a broken build environment fails early.
 func recipes(files fs.FS) ([]recipe, error) {
 	makers := []func(fs.FS) (recipe, error){
 		pauseSet, runcSet, cniSet, named("etcd", etcdSet), containerdSet, corednsSet, calicoSet,

@@ -35,8 +35,7 @@ func Complete(ctx context.Context, cache Cache, d *Download) (bool, error) {
 	return err == nil, err
 }
 
-// Reachable asks each host that d downloads from for something small, and returns the
-// first error.
+// Reachable sends a small request to each download host and returns the first error.
 func (d Download) Reachable(ctx context.Context) error {
 	all, err := recipes(lab.Components)
 	if err != nil {

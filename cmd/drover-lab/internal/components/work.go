@@ -211,7 +211,7 @@ func (w *work) saveImage(name string, img v1.Image) error {
 	return nil
 }
 
-// finish drops what only the making needed and checks that the recipe kept its word.
+// finish removes temporary files and checks that all declared releases and images exist.
 func (w *work) finish() error {
 	if err := os.RemoveAll(w.scratch("")); err != nil {
 		return err

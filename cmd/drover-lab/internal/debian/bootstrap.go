@@ -72,9 +72,8 @@ func Bootstrap(ctx context.Context, target string, o Options) error {
 
 	var tail bytes.Buffer
 	cmd := exec.CommandContext(ctx, "mmdebstrap", args...)
-	// Killed half-way it would leave its mounts and its scratch directories
-	// behind: the first end with a namespace of its own, the others lie where
-	// the caller cleans up.
+	// A killed mmdebstrap leaves mounts and scratch directories. A private mount namespace removes
+	// the mounts; the caller removes the directories.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
 	cmd.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(target))
 	cmd.Stderr = &tail

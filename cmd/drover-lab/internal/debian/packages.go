@@ -40,9 +40,8 @@ const patience = 15 * time.Minute
 // retryEvery is how often a lock that another package manager holds is tried again.
 const retryEvery = 2 * time.Second
 
-// Install installs packages on this machine, without what they recommend: a
-// tool that is needed here brings no service along. While another package manager is at
-// work, it waits, and tells waiting once for whom.
+// Install installs packages on this machine, without recommended ones, which might start services.
+// If another package manager holds the lock, it calls waiting once and waits.
 func Install(ctx context.Context, packages []string, waiting func(holder string)) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

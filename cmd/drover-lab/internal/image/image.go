@@ -147,7 +147,7 @@ func (r recipe) key() string {
 	return hex.EncodeToString(h.Sum(nil))[:12]
 }
 
-// build makes the image beside its place and gives it its name at the end.
+// build builds the image in a temporary directory and renames it at the end.
 func (r recipe) build(ctx context.Context, dir string, log io.Writer) error {
 	tmp := dir + ".partial" // one name: what a killed build left is replaced
 	if err := os.RemoveAll(tmp); err != nil {

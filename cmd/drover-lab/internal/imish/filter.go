@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/zebos"
 )
 
-// filter is what stands behind the "|" of a show command; nil passes all.
+// filter is the part after the "|" of a show command; nil keeps all output.
 type filter func(text string) string
 
 func parseFilter(n int, line string) (string, filter, error) {

@@ -13,8 +13,7 @@ import (
 type FRR interface {
 	// Show returns what a show command prints.
 	Show(ctx context.Context, command string) (string, error)
-	// Apply enters configuration lines. That FRR refused some of them is not
-	// an error; it stands in the output.
+	// Apply enters configuration lines. Rejected lines are reported in the output, not as an error.
 	Apply(ctx context.Context, script string) (stdout, stderr string, err error)
 	// Save writes the running configuration where the next boot finds it.
 	Save(ctx context.Context) error

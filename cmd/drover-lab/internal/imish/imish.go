@@ -17,7 +17,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/zebos"
 )
 
-// Shell is one call of imish with all it touches.
+// Shell is one invocation of imish.
 type Shell struct {
 	FRR      FRR
 	Hostname string
@@ -49,7 +49,7 @@ func isTerminal(r io.Reader) bool {
 	return err == nil
 }
 
-// errRefused says that everything about it has been printed.
+// errRefused means that a line was rejected and the reason has been printed.
 var errRefused = errors.New("refused")
 
 // Run is one call with the arguments after the program's name.
@@ -133,7 +133,7 @@ func (s Shell) batch(ctx context.Context, r *reader, lines []string) error {
 
 func (s Shell) runner() runner { return runner{frr: s.FRR, stdout: s.Stdout, stderr: s.Stderr} }
 
-// complain prints line errors as ZebOS does, and by name for who reads stderr.
+// complain prints line errors in ZebOS's format, and again with details on stderr.
 func (s Shell) complain(err error) error {
 	errs := []error{err}
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
@@ -150,7 +150,8 @@ func (s Shell) complain(err error) error {
 	return errRefused
 }
 
-// interact serves a person: each line takes effect at once, and a bad one ends nothing.
+// interact runs the interactive shell. Each line takes effect at once; errors do not end the
+// session.
 func (s Shell) interact(ctx context.Context) error {
 	r := &reader{frr: s.FRR}
 	in := bufio.NewScanner(s.Stdin)

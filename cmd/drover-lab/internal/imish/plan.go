@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/zebos"
 )
 
-// mode is where imish's prompt stands.
+// mode is the command mode, as shown in the prompt.
 type mode int
 
 const (
@@ -67,8 +67,8 @@ func (r *reader) configure(ctx context.Context, n int, line string) (step, error
 	if err == nil {
 		return step{config: []zebos.Statement{s}}, nil
 	}
-	// What configuration does not know may be one of the few commands ZebOS
-	// takes in every mode.
+	// A line that is not configuration may be one of the few commands that ZebOS accepts in every
+	// mode.
 	if c, execErr := zebos.ParseExec(n, line, true); execErr == nil {
 		switch c.Verb {
 		case zebos.Exit:

@@ -101,7 +101,7 @@ func (r runner) running(ctx context.Context, c zebos.Command) (string, error) {
 	return running.String(), nil
 }
 
-// render asks FRR and puts its answers into ZebOS's words.
+// render runs FRR commands and converts their output to ZebOS's format.
 func (r runner) render(ctx context.Context, as func(docs ...[]byte) (string, error), commands ...string) (string, error) {
 	var docs [][]byte
 	for _, c := range commands {

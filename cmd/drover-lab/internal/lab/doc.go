@@ -1,3 +1,4 @@
-// Package lab is what drover-lab does: bring a lab up, take it down, look at it,
-// and disturb it. Each verb is one file, and its workflow one screen.
+// Package lab implements the commands of drover-lab: up, down, status, power and the network
+// faults. A party is anything on the lab's network: a machine, the mirror, the gateway or this
+// machine.
 package lab

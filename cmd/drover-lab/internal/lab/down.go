@@ -13,9 +13,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// Down removes a lab whole: processes, mounts, namespaces, control groups and
-// files. It needs nothing but the lab's name, so it works on whatever a killed
-// command left; of a lab that is not there nothing is left to do.
+// Down removes a lab's processes, mounts, namespaces, control groups and files. It needs only the
+// name, so it also cleans up after a killed command. A lab that does not exist is not an error.
 func (l Labs) Down(ctx context.Context, name string) error {
 	if os.Geteuid() != 0 {
 		return errors.New("drover-lab removes machines, and is not root: run it as root, as in `sudo drover-lab down`")
@@ -33,8 +32,8 @@ func (l Labs) Down(ctx context.Context, name string) error {
 	// file is gone.
 	defer os.Remove(string(l.Root))
 	defer lock.Remove()
-	// Cables first: a dying machine is not to be seen by anyone. Then every
-	// process; what runs could make anew what is removed. Then what is left.
+	// Disconnect the network first, so that dying machines send nothing. Then kill all processes,
+	// which could otherwise recreate what is removed next.
 	group := machine.LabGroup(name)
 	if err := errors.Join(network.Destroy(ctx, name), tree.Kill(ctx, group)); err != nil {
 		return fmt.Errorf("lab %q: %w", name, err)
@@ -48,15 +47,15 @@ func (l Labs) Down(ctx context.Context, name string) error {
 	if err := os.RemoveAll(dir.Path()); err != nil {
 		return fmt.Errorf("lab %q: %w", name, err)
 	}
-	if tree.RemoveIfEmpty(machine.LabsGroup) { // else it is the other labs', too
+	if tree.RemoveIfEmpty(machine.LabsGroup) { // otherwise other labs still use it
 		_ = os.Remove("/run/systemd/nspawn") // empty, and remade by the next nspawn
 	}
 	l.say("lab %q: gone", name)
-	return gone(ctx, tree, name)
+	return verifyRemoved(ctx, tree, name)
 }
 
-// gone looks again: nothing is reported removed unseen.
-func gone(ctx context.Context, tree cgroup.Tree, name string) error {
+// verifyRemoved checks that no namespace or process of the lab is left.
+func verifyRemoved(ctx context.Context, tree cgroup.Tree, name string) error {
 	left, err := network.Namespaces(name)
 	if err != nil {
 		return err
@@ -79,7 +78,7 @@ type Power string
 
 // What can be done to a machine's power.
 const (
-	PowerOff  Power = "off"  // shut down in order
+	PowerOff  Power = "off"  // shut down cleanly
 	PowerOn   Power = "on"   // and wait until it is ready
 	PowerKill Power = "kill" // pull the plug
 )

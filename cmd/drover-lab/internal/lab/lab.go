@@ -21,19 +21,18 @@ import (
 type Labs struct {
 	Root     state.Root
 	Cache    string    // images and components
-	Progress io.Writer // what is being done, for people
+	Progress io.Writer // receives progress messages
 }
 
-// lockPatience is how long a command waits for another that works on the same
-// lab: as long as a person would before asking what is wrong.
+// lockPatience is how long a command waits for another command on the same lab.
 const lockPatience = 5 * time.Second
 
-// say tells people what is being done.
+// say prints a progress message.
 func (l Labs) say(format string, args ...any) {
 	fmt.Fprintf(l.Progress, format+"\n", args...)
 }
 
-// Find settles which lab a command means: the one named, or the only one.
+// Find returns the named lab or, without a name, the only one.
 func (l Labs) Find(name string) (string, error) {
 	if name != "" {
 		return name, nil
@@ -55,7 +54,7 @@ func (l Labs) Find(name string) (string, error) {
 	}
 }
 
-// handle is a lab that is there, ready to be worked with.
+// handle is an opened lab.
 type handle struct {
 	dir  state.Dir
 	lab  topology.Lab
@@ -78,7 +77,7 @@ func (l Labs) open(name string) (handle, error) {
 	return h, err
 }
 
-// change opens a lab and takes the right to change it; done gives it back.
+// change opens and locks a lab; done releases the lock.
 func (l Labs) change(ctx context.Context, name, what string) (h handle, done func(), err error) {
 	if h, err = l.open(name); err != nil {
 		return h, nil, err

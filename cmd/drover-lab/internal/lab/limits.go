@@ -17,7 +17,7 @@ const inotifyFile = "/proc/sys/fs/inotify/max_user_instances"
 // not used costs nothing.
 const inotifyInstances = 8192
 
-// raiseLimits raises what this machine allows too few of; until its next boot.
+// raiseLimits raises the inotify limit until the next boot.
 func (l Labs) raiseLimits(file string) error {
 	content, err := os.ReadFile(file)
 	if err != nil {

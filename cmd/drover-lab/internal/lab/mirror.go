@@ -25,7 +25,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// offer is what a mirror serves, as its file says.
+// offer is the mirror's configuration file: the content to serve.
 type offer struct {
 	Set components.Set `json:"set"`
 	Apt string         `json:"apt"`
@@ -37,7 +37,7 @@ func offerFile(dir state.Dir) string { return dir.Path("mirror", "offer.json") }
 func (l Labs) components(ctx context.Context, o UpOptions) (components.Set, error) {
 	cache := components.Cache{Dir: l.Cache}
 	if !o.SkipComponents {
-		return components.Build(ctx, cache, components.Options{Progress: l.Told, Download: o.Releases})
+		return components.Build(ctx, cache, components.Options{Progress: l.ShowProgress, Download: o.Releases})
 	}
 	for _, from := range []*components.Download{nil, {}} {
 		if full, _ := components.Complete(ctx, cache, from); full {
@@ -59,9 +59,8 @@ func (l Labs) components(ctx context.Context, o UpOptions) (components.Set, erro
 // compiling is the processor time that compiling all components takes.
 const compiling = 35 * time.Minute
 
-// releases settles where components come from: the cache, the releases asked for, those
-// of the makers where they can be reached, and else the compiler, for which it returns
-// nil. full is whether the cache has them all.
+// releases chooses the source of components, in this order: the cache, the requested mirror,
+// upstream, or the compiler (nil). full reports whether all of them are cached.
 func (l Labs) releases(ctx context.Context, wanted *components.Download) (from *components.Download, full bool, err error) {
 	cache := components.Cache{Dir: l.Cache}
 	for _, from := range []*components.Download{nil, {}} {
@@ -71,23 +70,23 @@ func (l Labs) releases(ctx context.Context, wanted *components.Download) (from *
 		}
 	}
 	if wanted == nil {
-		makers := components.Download{}
+		upstream := components.Download{}
 		asked, cancel := context.WithTimeout(ctx, 15*time.Second)
 		defer cancel()
-		if err := makers.Reachable(asked); err != nil {
+		if err := upstream.Reachable(asked); err != nil {
 			l.say("the releases of Kubernetes and the rest cannot be downloaded: %v", err)
 			l.say("they are compiled instead, once: about %d minutes with %d processors",
 				int(compiling.Minutes())/runtime.NumCPU()+1, runtime.NumCPU())
 			return nil, false, ctx.Err()
 		}
-		wanted = &makers
+		wanted = &upstream
 	}
 	l.say("downloading the releases of Kubernetes and the rest, once: about 1 GB")
 	return wanted, false, nil
 }
 
-// Told passes a component build's progress on.
-func (l Labs) Told(e components.Event) {
+// ShowProgress prints an event of a component build.
+func (l Labs) ShowProgress(e components.Event) {
 	switch e.Kind {
 	case components.Cached:
 	case components.Started:
@@ -109,8 +108,7 @@ func (l Labs) imagesCached(lab topology.Lab) (bool, error) {
 	return true, nil
 }
 
-// startMirror has the mirror serve what was made; one that does so already is
-// left alone.
+// startMirror starts the mirror, unless it already serves the same content.
 func startMirror(ctx context.Context, h handle, m made) error {
 	content, err := json.Marshal(offer{Set: m.set, Apt: m.images[image.Host].Apt})
 	if err != nil {
@@ -162,7 +160,7 @@ func awaitMirror(ctx context.Context, h handle) error {
 	}
 }
 
-// mirrorAnswers asks both of the mirror's services.
+// mirrorAnswers checks that the file server and the registry respond.
 func mirrorAnswers(ctx context.Context, lab topology.Lab) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()

@@ -42,10 +42,10 @@ type MachineStatus struct {
 	Rate   string `json:"rate"`         // bandwidth limit, or "none"
 }
 
-// statusLimit bounds the look at one machine.
+// statusLimit is the timeout for querying one machine.
 const statusLimit = 10 * time.Second
 
-// Status looks at the lab: at the kernel, and at each machine over SSH.
+// Status reads the lab's state from the kernel, and from each machine over SSH.
 func (l Labs) Status(ctx context.Context, name string) (Status, error) {
 	h, err := l.open(name)
 	if err != nil {
@@ -66,15 +66,15 @@ func (l Labs) Status(ctx context.Context, name string) (Status, error) {
 		index[m.Name] = i
 	}
 	err = each(h.lab.Machines, func(m topology.Machine) (err error) {
-		s.Machines[index[m.Name]], err = h.look(ctx, m)
+		s.Machines[index[m.Name]], err = h.machineStatus(ctx, m)
 		return err
 	})
 	return s, err
 }
 
-// look is one machine's status. Only this machine's own failure to look is an
-// error; a machine that does not answer is a finding.
-func (h handle) look(ctx context.Context, m topology.Machine) (MachineStatus, error) {
+// machineStatus returns an error only for local failures. An unreachable machine is a regular
+// status.
+func (h handle) machineStatus(ctx context.Context, m topology.Machine) (MachineStatus, error) {
 	s := MachineStatus{Name: m.Name, Role: string(m.Role), Address: m.Address().String(), State: "off"}
 	rate, err := machine.Rate(h.dir, m.Name)
 	if err != nil {

@@ -27,12 +27,12 @@ import (
 // UpOptions say which lab to bring up.
 type UpOptions struct {
 	Name           string // of the lab
-	Inventory      string // where the hosts came from, for people
+	Inventory      string // the inventory's path, for messages
 	Hosts          []topology.Host
 	SkipComponents bool // serve only the components the cache has already
 	Puppet         bool // with a Puppet server
-	// Releases is where components are downloaded from that the cache lacks. With nil it
-	// is their makers, or, where those cannot be reached, they are compiled.
+	// Releases is where missing components are downloaded from. nil means upstream or, if that is
+	// unreachable, compiling them.
 	Releases *components.Download
 }
 
@@ -53,14 +53,14 @@ func (l Labs) Up(ctx context.Context, o UpOptions) error {
 		return fmt.Errorf("lab %q: %w", o.Name, err)
 	}
 	defer lock.Unlock()
-	// Once more, now that nobody else changes it.
+	// Plan again, now that the lock is held.
 	if h, err = l.plan(o); err != nil {
 		return err
 	}
 	if h.tree, err = cgroup.Open(); err != nil {
 		return err
 	}
-	// Whatever this command starts and loses sight of is found in this group.
+	// Orphans of this command stay in this group, where Down finds them.
 	if err := h.tree.Enter(machine.WorkGroup(h.lab.Name)); err != nil {
 		return err
 	}
@@ -90,9 +90,8 @@ func (l Labs) plan(o UpOptions) (handle, error) {
 	return h, err
 }
 
-// prepareThisMachine settles where components come from, installs what is missing here,
-// where it may, and refuses when anything still stands in the way. Nothing of the lab
-// exists before.
+// prepareThisMachine chooses the source of components, installs missing packages and runs the
+// preflight checks. It runs before any part of the lab is created.
 func (l Labs) prepareThisMachine(ctx context.Context, lab topology.Lab, o *UpOptions) error {
 	if err := preflight.Root(); err != nil {
 		return err
@@ -156,7 +155,7 @@ type made struct {
 	set    components.Set
 }
 
-// make sees to the images and components, building what the cache lacks.
+// make returns the images and components, and builds those that are not cached.
 func (l Labs) make(ctx context.Context, lab topology.Lab, o UpOptions) (made, error) {
 	kinds := imageKinds(lab)
 	images := make([]image.Image, len(kinds))

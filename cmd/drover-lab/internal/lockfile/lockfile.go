@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// BusyError says who holds a lock.
+// BusyError means that another process holds the lock.
 type BusyError struct{ Holder string }
 
 func (e *BusyError) Error() string {
@@ -22,9 +22,8 @@ func (e *BusyError) Error() string {
 // Lock is a lock that is held.
 type Lock struct{ file *os.File }
 
-// Acquire takes the lock at path, waiting up to patience for it, and fails with
-// a *BusyError after that. The kernel frees it when the holder dies, however it
-// dies. What is being done, in a few words, is told to those who wait.
+// Acquire takes the lock at path. It waits up to patience, and then returns a *BusyError. The
+// kernel releases the lock when the process exits. what describes the holder to waiting processes.
 func Acquire(ctx context.Context, path, what string, patience time.Duration) (*Lock, error) {
 	deadline := time.Now().Add(patience)
 	for {
@@ -43,7 +42,7 @@ func Acquire(ctx context.Context, path, what string, patience time.Duration) (*L
 	}
 }
 
-// tryLock takes the lock or tells who has it.
+// tryLock returns the lock, or the description of its holder.
 func tryLock(path, what string) (*Lock, string, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, "", fmt.Errorf("lock: %w", err)
@@ -87,8 +86,8 @@ func tryLock(path, what string) (*Lock, string, error) {
 // Unlock frees the lock and leaves the file.
 func (l *Lock) Unlock() error { return l.file.Close() }
 
-// Remove frees the lock and removes its file: for the last use of a path. Who
-// waits for it notices and makes the file anew.
+// Remove releases the lock and deletes its file. A waiting process detects that and creates a new
+// file.
 func (l *Lock) Remove() error {
 	return errors.Join(os.Remove(l.file.Name()), l.file.Close())
 }

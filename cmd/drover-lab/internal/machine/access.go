@@ -23,7 +23,7 @@ func EnsureKey(dir state.Dir, lab string) error {
 	if err != nil {
 		return fmt.Errorf("the lab's key: %w", err)
 	}
-	// The public half last: it is what says that both are there.
+	// Write the public key last: it marks the pair as complete.
 	if err := renameio.WriteFile(dir.Key(), pair.private, 0o600); err != nil {
 		return fmt.Errorf("the lab's key: %w", err)
 	}

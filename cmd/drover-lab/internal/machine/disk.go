@@ -75,8 +75,7 @@ func prepare(dir state.Dir, lab topology.Lab, m topology.Machine, imageRootfs st
 	return os.Rename(partial, dir.Machine(m.Name))
 }
 
-// identity is what makes a machine itself: names, keys, and where packages come
-// from.
+// identity returns the files that are specific to a machine: names, keys and apt sources.
 func identity(dir state.Dir, lab topology.Lab, m topology.Machine) ([]file, error) {
 	hostKey, err := newKey("root@" + m.Name)
 	if err != nil {
@@ -113,9 +112,8 @@ func identity(dir state.Dir, lab topology.Lab, m topology.Machine) ([]file, erro
 	return files, nil
 }
 
-// installImish copies this binary to where a BIG-IP has its routing shell; called
-// by that name it is one. It happens while the machine is off: an overlay's layers
-// are not to be changed under it.
+// installImish installs this binary as a router's imish, under which name it acts as the routing
+// shell. The machine must be off, because a mounted overlay's layers must not change.
 func installImish(dir state.Dir, m topology.Machine) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -132,8 +130,8 @@ func installImish(dir state.Dir, m topology.Machine) error {
 	return file{path: "/usr/bin/imish", mode: 0o755, content: string(content)}.write(dir.Machine(m.Name, "upper"), image)
 }
 
-// write puts the file into an overlay's upper layer. Directories on the way get
-// the mode and owner they have in the image: the upper layer's count.
+// write puts the file into an overlay's upper layer. Parent directories get their mode and owner
+// from the image, because those of the upper layer take precedence.
 func (f file) write(upper, imageRootfs string) error {
 	if err := f.makeParents(upper, imageRootfs); err != nil {
 		return err

@@ -6,8 +6,7 @@ const LabsGroup = "/drover-lab"
 // LabGroup is the control group of everything a lab runs.
 func LabGroup(lab string) string { return LabsGroup + "/" + lab }
 
-// WorkGroup is the group of commands at work on a lab: what they start and lose
-// sight of is found there.
+// WorkGroup is the control group of the commands that change a lab, and of their orphans.
 func WorkGroup(lab string) string { return LabGroup(lab) + "/work" }
 
 // Group is a party's control group. A dot keeps it apart from WorkGroup: no

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// shutdownLimit is how long a machine may take to shut down in order.
+	// shutdownLimit is how long a clean shutdown may take.
 	shutdownLimit = 30 * time.Second
 	// rebootStatus is how nspawn says that the machine asked for a reboot.
 	rebootStatus = 133
@@ -53,8 +53,8 @@ func Spawn(tree cgroup.Tree, group, log string, args ...string) error {
 	return cmd.Process.Release()
 }
 
-// Keep is the keeper: it runs the machine until it is switched off. A cancelled
-// ctx shuts the machine down in order, and at once after shutdownLimit.
+// Keep supervises a machine until it is switched off. Canceling ctx shuts the machine down, by
+// force after shutdownLimit.
 func Keep(ctx context.Context, dir state.Dir, lab topology.Lab, m topology.Machine) error {
 	tree, err := cgroup.Open()
 	if err != nil {
@@ -71,7 +71,7 @@ func Keep(ctx context.Context, dir state.Dir, lab topology.Lab, m topology.Machi
 	}
 }
 
-// keepOnce is one life of the machine, from power on to power off or reboot.
+// keepOnce runs the machine from power on until power off or reboot.
 func keepOnce(ctx context.Context, dir state.Dir, lab topology.Lab, m topology.Machine) (status int, err error) {
 	wiring := context.WithoutCancel(ctx)
 	if err := network.Attach(wiring, lab, m); err != nil {

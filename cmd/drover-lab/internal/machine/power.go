@@ -34,8 +34,8 @@ type Power struct {
 // On reports whether the machine's keeper or anything of it runs.
 func (p Power) On() (bool, error) { return p.Tree.Running(Group(p.Lab.Name, p.Machine.Name)) }
 
-// Start switches the machine on unless it is; it does not wait for it to boot.
-// One that runs with its cables gone is started anew: it gets them at its start.
+// Start switches the machine on, without waiting for the boot. A running machine that has lost its
+// network links is restarted, because they are only created at the start.
 func (p Power) Start(ctx context.Context) error {
 	on, err := p.On()
 	if err != nil {
@@ -58,7 +58,7 @@ func (p Power) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop shuts the machine down in order and returns when it is off.
+// Stop shuts the machine down cleanly and waits until it is off.
 func (p Power) Stop(ctx context.Context) error {
 	keepers, err := p.Tree.Procs(keeperGroup(p.Lab.Name, p.Machine.Name))
 	if err != nil {
@@ -88,8 +88,8 @@ func (p Power) Stop(ctx context.Context) error {
 	}
 }
 
-// Cut takes the machine's power: its network first, as nothing it does while it
-// dies may be seen by others; then every process.
+// Cut simulates a power loss. It disconnects the network before it kills the processes, so that
+// peers receive no TCP resets.
 func (p Power) Cut(ctx context.Context) error {
 	if err := network.Detach(ctx, p.Lab, p.Machine); err != nil {
 		return err

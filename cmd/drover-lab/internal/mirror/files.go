@@ -105,8 +105,7 @@ func (f *files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	http.Error(w, fmt.Sprintf("%s: no such file; the nearest directory there is: /%s", r.URL.Path, f.nearest(p)), http.StatusNotFound)
 }
 
-// serveArtifact answers ranges and conditions as any file server does; the
-// digest is the one honest entity tag.
+// serveArtifact serves a file with range and conditional requests. Its digest is the ETag.
 func (f *files) serveArtifact(w http.ResponseWriter, r *http.Request, a components.Artifact) {
 	file, err := os.Open(a.File)
 	if err != nil {

@@ -167,7 +167,7 @@ func readElement(set string, raw json.RawMessage, owner map[string]string) (Cut,
 	return Cut{A: owner[port], B: Everyone}, nil
 }
 
-// Parties are the names that can be cut and shaped.
+// Parties returns the names of the network endpoints that can be cut and shaped.
 func Parties(lab topology.Lab) []string {
 	names := []string{topology.Admin, topology.Gateway, topology.Mirror}
 	for _, m := range lab.Machines {

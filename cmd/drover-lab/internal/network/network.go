@@ -89,8 +89,8 @@ func ensureFabric(ctx context.Context, lab topology.Lab) error {
 		if !have[s.Bridge] {
 			lines = append(lines, fmt.Sprintf("link add %s type bridge forward_delay 0", s.Bridge))
 		}
-		// Left to itself, a bridge has the least of its ports' addresses: whenever a machine
-		// came or went, the others would lose their gateway for seconds.
+		// By default a bridge takes the lowest MAC address of its ports. Adding or removing a
+		// machine would then interrupt the gateway for seconds.
 		lines = append(lines, fmt.Sprintf("link set %s address %s up", s.Bridge, lab.MAC(topology.Gateway, n)))
 	}
 	fabric := lab.Fabric().Bridge
@@ -101,8 +101,8 @@ func ensureFabric(ctx context.Context, lab topology.Lab) error {
 	if err := ip(ctx, ns, lines...); err != nil {
 		return err
 	}
-	// The gateway sends a packet back out of the interface it came in by: that
-	// is its job here, not a mistake to tell the sender of by a redirect.
+	// The gateway forwards packets out of the interface that they came in on, so ICMP redirects
+	// must be off.
 	if _, err := inside(ctx, ns, "", "sysctl", "-q", "-w", "net.ipv4.ip_forward=1",
 		"net.ipv4.conf.all.send_redirects=0", "net.ipv4.conf."+fabric+".send_redirects=0"); err != nil {
 		return err
@@ -129,7 +129,7 @@ func ensureAdmin(ctx context.Context, lab topology.Lab) error {
 		if err := ip(ctx, fabricNS(lab.Name), append(lines,
 			fmt.Sprintf("link add %s type veth peer name %s address %s", port, link, lab.MAC(topology.Admin, 0)),
 			fmt.Sprintf("link set %s alias %s", port, topology.Admin),
-			// This process stands for the namespace it is in.
+			// The PID selects this process's namespace.
 			fmt.Sprintf("link set %s netns %d", link, os.Getpid()))...); err != nil {
 			return err
 		}
@@ -143,8 +143,7 @@ func ensureAdmin(ctx context.Context, lab topology.Lab) error {
 		fmt.Sprintf("link set %s up", link))
 }
 
-// Attach makes a machine's namespace anew, with its links, addresses and
-// routes: as a machine that was switched off finds its cards when it comes up.
+// Attach recreates a machine's network namespace with its links, addresses and routes.
 func Attach(ctx context.Context, lab topology.Lab, m topology.Machine) error {
 	if err := Detach(ctx, lab, m); err != nil {
 		return err
@@ -188,8 +187,8 @@ func configure(ctx context.Context, lab topology.Lab, m topology.Machine) error 
 	return nil
 }
 
-// Detach takes a machine off the network: its ports first, because a namespace
-// that something still holds open would keep its end of the cable in.
+// Detach disconnects a machine. It deletes the bridge ports first, because a namespace that is
+// still in use would keep its veth alive.
 func Detach(ctx context.Context, lab topology.Lab, m topology.Machine) error {
 	if exists(fabricNS(lab.Name)) {
 		have, err := links(ctx, fabricNS(lab.Name))
@@ -249,9 +248,8 @@ func Destroy(ctx context.Context, lab string) error {
 	return errors.Join(append(errs, tidy(namespaceDir))...)
 }
 
-// tidy undoes what `ip netns add` did to the directory of namespaces when it
-// made the first: it is a mount of its own. ip does so again when it needs it;
-// for the same reason the directory stays, as another lab may be about to use it.
+// tidy removes the mount that the first `ip netns add` puts on the namespace directory. ip
+// recreates it when needed. The directory stays, because another lab may be about to use it.
 func tidy(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) || len(entries) > 0 {
@@ -274,8 +272,7 @@ func exists(namespace string) bool {
 	return err == nil
 }
 
-// made reports whether a name is a namespace's. An `ip netns add` that was killed leaves a
-// file that is none.
+// made reports whether a namespace exists. A killed `ip netns add` leaves a plain file instead.
 func made(namespace string) bool {
 	var fs unix.Statfs_t
 	return unix.Statfs(namespaceDir+"/"+namespace, &fs) == nil && fs.Type == unix.NSFS_MAGIC

@@ -1,5 +1,4 @@
-// Package preflight finds out, before a lab creates anything, what stands in its
-// way on this machine: rights, tools, kernel features, room, and addresses
-// already in use. Every obstacle is found at once, and each is named with its
+// Package preflight checks this machine before a lab is created: privileges, tools, kernel
+// features, disk space, memory and address conflicts. It reports all problems at once, each with a
 // fix.
 package preflight

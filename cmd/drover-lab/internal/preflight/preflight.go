@@ -17,7 +17,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// Obstacle is one thing that stands in the way of a lab.
+// Obstacle is a failed check and its fix.
 type Obstacle struct{ What, Fix string }
 
 // Error is every obstacle found.
@@ -32,12 +32,12 @@ func (e Error) Error() string {
 	return b.String()
 }
 
-// Wanted is what a lab is going to ask of this machine.
+// Wanted describes what a lab needs from this machine.
 type Wanted struct {
 	Lab       topology.Lab
 	StateDir  string // where machines' disks go
 	CacheDir  string // where images and components go
-	CacheFull bool   // the cache holds what it will hold
+	CacheFull bool   // the cache needs no more space
 }
 
 // Room on disk, in bytes: what a cold build leaves behind with Go's own caches,
@@ -48,7 +48,7 @@ const (
 	memoryEach  = 128 << 20 // an idle machine uses 30 MB; leave room to work
 )
 
-// Root returns an Error unless this process is root: nothing else can be looked at then.
+// Root returns an Error unless this process runs as root, which the other checks need.
 func Root() error {
 	if os.Geteuid() == 0 {
 		return nil
@@ -56,7 +56,7 @@ func Root() error {
 	return Error{{"drover-lab makes machines, and is not root", "run it as root, as in `sudo drover-lab up`"}}
 }
 
-// Check looks at everything and returns an Error with all that is missing.
+// Check runs all checks and returns an Error with all failures.
 func Check(ctx context.Context, w Wanted) error {
 	if err := Root(); err != nil {
 		return err
@@ -186,7 +186,7 @@ func addresses(ctx context.Context, lab topology.Lab) []Obstacle {
 		return []Obstacle{{"cannot read this machine's routes: " + err.Error(), "make `ip route show table all` work"}}
 	}
 	return overlaps(string(out), lab, func(dev string) string {
-		alias, _ := os.ReadFile(filepath.Join("/sys/class/net", dev, "ifalias")) // none: nobody's
+		alias, _ := os.ReadFile(filepath.Join("/sys/class/net", dev, "ifalias")) // empty: not a lab's interface
 		owner, _ := strings.CutPrefix(strings.TrimSpace(string(alias)), topology.AliasPrefix)
 		return owner
 	})
@@ -218,8 +218,8 @@ func overlaps(routes string, lab topology.Lab, ownerOf func(dev string) string) 
 // routeTypes are what `ip route` puts before a destination.
 var routeTypes = []string{"local", "broadcast", "anycast", "multicast", "unreachable", "blackhole", "prohibit", "throw"}
 
-// parseRoute reads the destination and device of a line of `ip -o route`. The
-// default route leads everywhere and is in nobody's way.
+// parseRoute reads the destination and device of a line of `ip -o route`. It skips the default
+// route, which is not a conflict.
 func parseRoute(line string) (netip.Prefix, string, bool) {
 	fields := strings.Fields(line)
 	dev := ""

@@ -84,8 +84,7 @@ func (d Dir) Key() string { return d.Path("id_ed25519") }
 
 func (d Dir) file() string { return d.Path("lab.json") }
 
-// ErrNoLab says that no lab of that name was ever completed far enough to know
-// what it consists of.
+// ErrNoLab means that the lab's lab.json does not exist.
 var ErrNoLab = errors.New("no such lab")
 
 // Load reads what the lab is; ErrNoLab when there is none.

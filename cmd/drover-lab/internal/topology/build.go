@@ -203,7 +203,7 @@ func fabricPrefix(hosts []Host) (netip.Prefix, error) {
 	return first.Prefix(common)
 }
 
-// checkEnds refuses a network's first and last address: they are no machine's.
+// checkEnds rejects hosts with the network or broadcast address.
 func checkEnds(p netip.Prefix, hosts []Host) error {
 	var errs []error
 	for _, h := range hosts {

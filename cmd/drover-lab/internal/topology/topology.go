@@ -20,7 +20,8 @@ const (
 	Puppet Role = "puppet" // the machines' Puppet server, and the host drover runs on
 )
 
-// Parties that are not machines; a machine cannot have one of these names.
+// A party is an endpoint on the lab's network. These parties are not machines, and their names are
+// reserved.
 const (
 	Admin   = "admin"   // this machine, on the fabric by a link of its own
 	Mirror  = "mirror"  // the artifact mirror and image registry
@@ -28,8 +29,8 @@ const (
 	Fabric  = "fabric"  // the namespace that holds the bridges
 )
 
-// PuppetServer is the name of the machine with the role Puppet: agents look for a
-// server of this name unless they are told another.
+// PuppetServer is the name of the machine with the role Puppet. It is the default server name of
+// Puppet agents.
 const PuppetServer = "puppet"
 
 // Ports of the mirror's two services.
@@ -41,7 +42,7 @@ const (
 // Lab is everything a lab consists of.
 type Lab struct {
 	Name      string     `json:"name"`
-	Inventory string     `json:"inventory"` // where it came from, for people
+	Inventory string     `json:"inventory"` // its path, for messages
 	Segments  []Segment  `json:"segments"`  // the fabric first
 	Gateway   netip.Addr `json:"gateway"`
 	Admin     netip.Addr `json:"admin"`

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// State is what a configuration says that decides how further lines are read.
+// State is the part of a configuration that affects how further lines are parsed.
 type State struct {
 	AS          uint64 // of the running BGP process; 0 when there is none
 	ExtendedASN bool   // bgp extended-asn-cap
@@ -81,7 +81,7 @@ type Parser struct {
 // NewParser returns a parser for lines entered on top of a configuration.
 func NewParser(s State) *Parser { return &Parser{State: s} }
 
-// Context is where the next line will stand.
+// Context returns the context of the next line.
 func (p *Parser) Context() Context { return p.context }
 
 // Leave goes one level up, as exit does; it reports false at the top.
@@ -195,7 +195,7 @@ func (r *rule) stands(c Context) bool {
 	return r.in == c || c == AddressFamily && r.inAF
 }
 
-// conflict holds a line against the state, as ZebOS does.
+// conflict returns why ZebOS would reject a line in the current state, or "".
 func (p *Parser) conflict(r *rule, a args, negated bool) string {
 	as, ok := parseAS(a)
 	if !ok || negated && r.opens != RouterBGP {
@@ -217,7 +217,7 @@ func parseAS(a args) (uint64, bool) {
 	return as, err == nil
 }
 
-// advance follows the statement: its block and what it does to the state.
+// advance updates the current block and the state after a statement.
 func (p *Parser) advance(s *Statement) {
 	if s.rule.zebos == extendedASN {
 		p.State.ExtendedASN = !s.negated

@@ -74,7 +74,7 @@ const (
 	fitArgument
 )
 
-// match is the outcome of holding a line against a pattern.
+// match is the result of matching a line against a pattern.
 type match struct {
 	ok         bool
 	args       args

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Running is FRR's running configuration in ZebOS's words.
+// Running is FRR's running configuration, translated to ZebOS syntax.
 type Running struct {
 	State   State
 	Unknown []string // lines ZebOS has no form for, safe to show
@@ -30,14 +30,14 @@ func (i item) text() string {
 	return i.rule.zebosForm.render(i.args, false)
 }
 
-// section is a block and what stands in it.
+// section is a block with its lines.
 type section struct {
 	head  item
 	items []item
 }
 
-// silent are the lines FRR writes of its own accord, the companions, and ends
-// of blocks: no operator of a BIG-IP would know them.
+// silent lists the FRR lines that are hidden because a BIG-IP has no equivalent: FRR's boilerplate,
+// the companions (see table.go) and block ends.
 var silent = []string{
 	"frr version ", "frr defaults ", "hostname ", "Building configuration...", "Current configuration:",
 	"no ip forwarding", "no ipv6 forwarding", "ip forwarding", "ipv6 forwarding", "service integrated-vtysh-config",
@@ -56,7 +56,7 @@ func isSilent(line string) bool {
 	return false
 }
 
-// place is where a line of FRR's stands.
+// place is the block that a line of FRR's configuration is in.
 type place struct {
 	context Context
 	family  bool
@@ -129,7 +129,7 @@ func expandBGP(block []string) []string {
 	return slices.Insert(block, 1, implied...)
 }
 
-// add takes one line and returns where the next one stands.
+// add parses one line and returns the place of the next.
 func (r *Running) add(at place, line string) place {
 	it, ok := recognise(at, line)
 	if !ok && at.context != Global && !at.family { // FRR 8.4 ends every block with exit; older ones did not

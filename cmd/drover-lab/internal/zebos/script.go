@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Script is what a batch of statements is for FRR: one text for one vtysh,
-// with the way back from its lines to those of the batch.
+// Script is a batch of statements translated for one vtysh call. It maps its lines back to those of
+// the batch.
 type Script struct {
 	lines   []string
 	from    []int          // ZebOS line of each
@@ -94,7 +94,7 @@ func common(a, b []string) int {
 	return n
 }
 
-// Empty reports whether there is nothing to tell FRR.
+// Empty reports whether the script has no lines.
 func (s Script) Empty() bool { return len(s.lines) == 0 }
 
 // Text is the script for vtysh; it may hold secrets.
@@ -141,7 +141,7 @@ func (s Script) Refusals(stdout, stderr string) []Refusal {
 		}
 		out = append(out, r)
 	}
-	if len(out) == 0 { // a complaint without a line is still one
+	if len(out) == 0 { // report an error even if it has no line number
 		for _, reason := range reasons {
 			out = append(out, Refusal{Reason: reason})
 		}

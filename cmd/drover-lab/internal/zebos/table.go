@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Context is where in a configuration a line stands.
+// Context is the kind of configuration block that a line is in.
 type Context int
 
 // The contexts of ZebOS's configuration mode.
@@ -22,7 +22,7 @@ func (c Context) Prompt() string {
 	return [...]string{"(config)", "(config-router)", "(config-router-af)", "(config-route-map)", "(config-line)"}[c]
 }
 
-// use narrows what an entry is good for.
+// use restricts how an entry is used.
 type use int
 
 const (
@@ -50,7 +50,7 @@ type entry struct {
 // "router bgp" sets ZebOS's for a new process, "no" goes back to them, and the
 // way back hides them; see expand in running.go for the opposite direction.
 var entries = []entry{
-	// The host name is TMOS's business: taken, never shown.
+	// TMOS manages the host name, so it is accepted but never shown.
 	{in: Global, zebos: "hostname <name:word>", use: inputOnly, no: "-"},
 	// Secrets are shown as they are, as on a BIG-IP with this line, which is always shown.
 	{in: Global, zebos: "service password-encryption", frr: "-", no: "-", use: noOnly},

@@ -18,7 +18,7 @@ import (
 // maxSums bounds a file of digests; the largest known is a few kilobytes.
 const maxSums = 1 << 20
 
-// stall is how long a transfer may bring nothing before it is given up.
+// stall is how long a transfer may receive no data before it is aborted.
 const stall = time.Minute
 
 // Source is where release files are fetched from.
@@ -26,7 +26,7 @@ type Source struct {
 	// Mirror holds the files under MIRROR/HOST/PATH; empty means HOST itself.
 	Mirror string
 	Client *http.Client
-	// Stall is how long a transfer may bring nothing; zero means a minute.
+	// Stall overrides the default of one minute without data.
 	Stall time.Duration
 }
 
@@ -40,10 +40,10 @@ type File struct {
 	Pinned string
 }
 
-// DigestError is a file whose content is not what was promised.
+// DigestError means that a downloaded file has the wrong digest.
 type DigestError struct {
 	URL, Want, Got string
-	By             string // who promised Want
+	By             string // the source of Want
 }
 
 func (e *DigestError) Error() string {
@@ -169,7 +169,7 @@ func (s Source) download(ctx context.Context, path, dst string) (digest string, 
 	return hex.EncodeToString(sum.Sum(nil)), nil
 }
 
-// alive puts a timer off each time something is written to it.
+// alive resets a timer on each write.
 type alive struct {
 	timer *time.Timer
 	limit time.Duration

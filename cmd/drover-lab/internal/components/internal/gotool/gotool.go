@@ -35,8 +35,7 @@ type Build struct {
 // Toolchain is the go command in PATH.
 type Toolchain struct {
 	Version string // such as "go1.26.8"
-	// kept is what the user told go about modules and caches, by environment or
-	// by `go env -w`.
+	// kept holds the user's moduleSettings, from the environment or `go env -w`.
 	kept map[string]string
 }
 
@@ -49,7 +48,7 @@ func moduleSettings() []string {
 	}
 }
 
-// Find asks the go command in PATH what it is.
+// Find returns the version and settings of the go command in PATH.
 func Find(ctx context.Context) (Toolchain, error) {
 	var out bytes.Buffer
 	err := run(ctx, command{
@@ -147,8 +146,7 @@ func (g Go) environ(cgo bool) []string {
 		"GOENV": "off", "GOFLAGS": "-mod=readonly", "GOWORK": "off", "GOTOOLCHAIN": "local",
 		"GOOS": "linux", "GOARCH": runtime.GOARCH, "CGO_ENABLED": "0", "LC_ALL": "C",
 		"GOTMPDIR": g.Scratch,
-		// The compiler makes the same, with a fifth less of processor time, when it looks
-		// for garbage less often.
+		// Less frequent garbage collection saves a fifth of the compiler's CPU time.
 		"GOGC": "400",
 	}
 	if cgo {

@@ -15,7 +15,7 @@ import (
 // tailLines is how much of a failed command's output its error carries.
 const tailLines = 20
 
-// CommandError is a command that failed, with the end of what it said.
+// CommandError is a failed command with the last lines of its output.
 type CommandError struct {
 	Argv []string
 	Tail []string

@@ -41,7 +41,7 @@ func Assemble(scratch string, s Spec) (v1.Image, error) {
 		if tar == "" {
 			continue
 		}
-		// The fastest compression: layers travel over a network of one machine.
+		// Use the fastest compression: the lab's network is local.
 		layer, err := tarball.LayerFromFile(tar,
 			tarball.WithMediaType(types.OCILayer), tarball.WithCompressionLevel(gzip.BestSpeed))
 		if err != nil {

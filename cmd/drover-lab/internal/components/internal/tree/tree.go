@@ -125,7 +125,7 @@ func WriteFile(name string, entries []Entry) (err error) {
 	if filepath.Ext(name) == ".tar" {
 		return Write(f, entries)
 	}
-	// The fastest level: these archives travel over a network of one machine.
+	// Use the fastest compression: the lab's network is local.
 	zw, err := gzip.NewWriterLevel(f, gzip.BestSpeed)
 	if err != nil {
 		return fmt.Errorf("archive: %w", err)
