@@ -134,12 +134,16 @@ func checkSize(p pkg, report reporter) {
 // vague matches phrases that treat programs as people, or hide which component acts.
 var vague = regexp.MustCompile(`(?i)\b(nobody|somebody|whoever|is told|has the say|all the same)\b`)
 
+// passwdEntry matches the Unix account "nobody" in /etc/passwd and /etc/group.
+var passwdEntry = regexp.MustCompile(`(?m)^nobody:x:.*`)
+
 // checkWords reads comments and string constants. A phrase may span lines or concatenated literals.
 func checkWords(p pkg, report reporter) {
 	if within(p.name(), "examples/lab/components") {
 		return // build inputs of the lab's images, in which even a comment is part of a cache key
 	}
 	check := func(at token.Pos, text string) {
+		text = passwdEntry.ReplaceAllString(text, "")
 		if phrase := vague.FindString(strings.Join(strings.Fields(text), " ")); phrase != "" {
 			report(p.name(), at, fmt.Sprintf("contains %q: name the component and what it does", phrase))
 		}
