@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/droverctl/drover/internal/goldentest"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/google/go-cmp/cmp"
 )
 
 var update = flag.Bool("update", false, "write what the tests got as what they want")
@@ -21,18 +21,7 @@ var update = flag.Bool("update", false, "write what the tests got as what they w
 // golden compares got with a file of testdata.
 func golden(t *testing.T, name, got string) {
 	t.Helper()
-	if *update {
-		if err := os.WriteFile(name, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := cmp.Diff(string(want), got); d != "" {
-		t.Errorf("%s (-want +got):\n%s", name, d)
-	}
+	goldentest.Check(t, *update, name, got)
 }
 
 func render(t *testing.T, ps diag.Problems) string {

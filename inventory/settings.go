@@ -27,19 +27,27 @@ func (b *values) flag(name string, dst *bool) {
 	*dst = v.True()
 }
 
-// settings reads fields of a configuration file.
-func (b *values) settings(name string, dst *Settings) {
+// entries reads a map with values of any type, and records the positions of its keys.
+func (b *values) entries(name string) (map[string]cty.Value, bool) {
 	v, ok := b.value(name)
 	if !ok {
-		return
+		return nil, false
 	}
 	if t := v.Type(); !t.IsObjectType() && !t.IsMapType() {
 		b.wrongType(name, "a map", v)
-		return
+		return nil, false
 	}
 	b.locateKeys(name)
+	return v.AsValueMap(), true
+}
+
+// settings reads fields of a configuration file.
+func (b *values) settings(name string, dst *Settings) {
+	values, ok := b.entries(name)
+	if !ok {
+		return
+	}
 	s := Settings{}
-	values := v.AsValueMap()
 	for _, key := range sortedKeys(values) {
 		plain, ok := b.plain(member(name, key), values[key], b.where.AtKey(name, key))
 		if ok {
@@ -89,17 +97,11 @@ func (b *values) plain(what string, v cty.Value, at diag.Range) (any, bool) {
 
 // args reads flags. A value is a string, a number, true or false, or a list of those.
 func (b *values) args(name string, dst *Args) {
-	v, ok := b.value(name)
+	values, ok := b.entries(name)
 	if !ok {
 		return
 	}
-	if t := v.Type(); !t.IsObjectType() && !t.IsMapType() {
-		b.wrongType(name, "a map", v)
-		return
-	}
-	b.locateKeys(name)
 	args := Args{}
-	values := v.AsValueMap()
 	for _, key := range sortedKeys(values) {
 		at := b.where.AtKey(name, key)
 		if !flagName.MatchString(key) {

@@ -1,14 +1,12 @@
 package fleettest
 
 import (
-	"compress/gzip"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/pem"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -26,6 +24,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/internal/calico/calicotest"
 )
 
 // Config describes a fleet.
@@ -86,10 +85,7 @@ func New(tb testing.TB, binary string, conf Config) *Fleet {
 	if err := f.makeKey(); err != nil {
 		tb.Fatal(err)
 	}
-	manifest, err := calicoManifest()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	manifest := calicotest.Manifest(tb)
 	var images sync.Map // their manifests, by digest
 	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/calico.yaml") {
@@ -336,29 +332,4 @@ func (f *Fleet) makeKey() error {
 	f.write(f.KeyFile, pem.EncodeToMemory(block))
 	f.key, err = ssh.NewPublicKey(public)
 	return err
-}
-
-// calicoManifest reads Calico's release manifest from testdata. It searches upwards for the module
-// root, because a binary built with -trimpath does not know its source directory.
-func calicoManifest() ([]byte, error) {
-	top, err := os.Getwd()
-	if err != nil {
-		return nil, err
-	}
-	for dir := top; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			top = dir
-			break
-		}
-	}
-	file, err := os.Open(filepath.Join(top, "provision/internal/calico/testdata/calico-v3.30.1.yaml.gz"))
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	unzipped, err := gzip.NewReader(file)
-	if err != nil {
-		return nil, err
-	}
-	return io.ReadAll(unzipped)
 }

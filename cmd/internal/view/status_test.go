@@ -5,15 +5,13 @@ import (
 	"flag"
 	"fmt"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/droverctl/drover/cmd/internal/view"
+	"github.com/droverctl/drover/internal/goldentest"
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/status"
@@ -23,19 +21,7 @@ var update = flag.Bool("update", false, "write what the tests got as what they w
 
 func golden(t *testing.T, name string, got []byte) {
 	t.Helper()
-	file := filepath.Join("testdata", name)
-	if *update {
-		if err := os.WriteFile(file, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := cmp.Diff(string(want), string(got)); d != "" {
-		t.Errorf("%s (-want +got):\n%s", name, d)
-	}
+	goldentest.Check(t, *update, filepath.Join("testdata", name), got)
 }
 
 // well is a cluster in which all is.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/droverctl/drover/internal/goldentest"
 )
 
 var update = flag.Bool("update", false, "write the flags that the programs have")
@@ -111,19 +111,7 @@ func compare(t *testing.T, name, bin string, flags []string) {
 	}
 	slices.Sort(flags)
 	got := version[1] + "\n" + strings.Join(slices.Compact(flags), "\n") + "\n"
-	file := filepath.Join("flags", name)
-	if *update {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := cmp.Diff(string(want), got); d != "" {
-		t.Errorf("%s (-file +program), to be written with -update:\n%s", name, d)
-	}
+	goldentest.Check(t, *update, filepath.Join("flags", name), got)
 }
 
 func TestCovers(t *testing.T) {

@@ -48,14 +48,13 @@ func (s *State) run(c Call) (host.Result, error) {
 	argv := append([]string{"-c", c.Script}, c.Argv...)
 	argv[4] = copied
 	cmd := exec.Command("sh", argv...)
-	var out, stderr bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(c.Stdin), &out, &stderr
-	var exit *exec.ExitError
-	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
+	cmd.Stdin = bytes.NewReader(c.Stdin)
+	res, err := Exec(cmd)
+	if err != nil {
 		return host.Result{}, err
 	}
 	back := func(b []byte) []byte { return bytes.ReplaceAll(b, []byte(copied), []byte(dir)) }
-	return host.Result{Stdout: back(out.Bytes()), Stderr: back(stderr.Bytes()), Exit: cmd.ProcessState.ExitCode()}, s.take(copied, dir)
+	return host.Result{Stdout: back(res.Stdout), Stderr: back(res.Stderr), Exit: res.Exit}, s.take(copied, dir)
 }
 
 // take replaces the simulated directory dir with the content of the local directory from.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/droverctl/drover/internal/goldentest"
 	"github.com/droverctl/drover/inventory"
 )
 
@@ -17,15 +18,7 @@ func golden(t *testing.T, name string, lines []string) {
 	t.Helper()
 	file := filepath.Join("testdata", name)
 	got := strings.Join(append(lines, ""), "\n")
-	if *update {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	if want := read(t, name); got != want {
-		t.Errorf("%s differs (rewrite it with -update); got\n%s", file, got)
-	}
+	goldentest.Check(t, *update, file, got)
 }
 
 func read(t testing.TB, name string) string {

@@ -1,55 +1,28 @@
 package calico
 
 import (
-	"bytes"
-	"compress/gzip"
 	"flag"
-	"io"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/droverctl/drover/internal/goldentest"
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/calico/calicotest"
 )
 
 var update = flag.Bool("update", false, "write what the tests got as what they want")
 
 func golden(t *testing.T, name, got string) {
 	t.Helper()
-	file := filepath.Join("testdata", name)
-	if *update {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got != string(want) {
-		t.Errorf("%s differs (rewrite it with -update); got\n%s", file, got)
-	}
+	goldentest.Check(t, *update, filepath.Join("testdata", name), got)
 }
 
 // release is manifests/calico.yaml of v3.30.1, as it is.
 func release(t testing.TB) []byte {
 	t.Helper()
-	packed, err := os.ReadFile("testdata/calico-v3.30.1.yaml.gz")
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := gzip.NewReader(bytes.NewReader(packed))
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := io.ReadAll(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return text
+	return calicotest.Manifest(t)
 }
 
 func testNetwork() Network {

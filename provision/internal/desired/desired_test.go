@@ -1,11 +1,9 @@
 package desired
 
 import (
-	"compress/gzip"
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -21,6 +19,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/calico/calicotest"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/membership"
@@ -64,20 +63,7 @@ func buildKeeping(t *testing.T, path string, kept Kept, away ...string) []resour
 
 func manifest(t *testing.T) []byte {
 	t.Helper()
-	f, err := os.Open("../calico/testdata/calico-v3.30.1.yaml.gz")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	unzipped, err := gzip.NewReader(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	content, err := io.ReadAll(unzipped)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return content
+	return calicotest.Manifest(t)
 }
 
 // seen returns the observation of new hosts without a cluster.

@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -70,17 +69,7 @@ the journal of kubelet.service on n1:
 	}
 }
 
-// local runs scripts on this machine.
-type local struct{ host.Reader }
-
-func (local) Name() string { return "here" }
-
-func (local) Probe(ctx context.Context, c host.Cmd) (host.Result, error) {
-	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	cmd.Stdin = c.Stdin
-	out, err := cmd.Output()
-	return host.Result{Stdout: out}, err
-}
+type local = hosttest.Local
 
 // The output of the script is parsed correctly, however the journal ends.
 func TestThisMachine(t *testing.T) {

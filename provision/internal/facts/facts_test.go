@@ -15,25 +15,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// local runs probes on this machine. Only systemctl is simulated.
-type local struct{ prelude string }
-
-func (local) Name() string { return "here" }
-
-func (l local) Probe(ctx context.Context, c host.Cmd) (host.Result, error) {
-	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	cmd.Stdin = c.Stdin
-	var out, errs strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	err := cmd.Run()
-	res := host.Result{Stdout: []byte(l.prelude + out.String()), Stderr: []byte(errs.String())}
-	if exit, ok := err.(*exec.ExitError); ok {
-		res.Exit, err = exit.ExitCode(), nil
-	}
-	return res, err
-}
+type local = hosttest.Local
 
 func TestProbeSeesFilesAsTheyAre(t *testing.T) {
 	dir := t.TempDir()
@@ -73,7 +58,7 @@ func TestProbeSeesFilesAsTheyAre(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, prelude := range []string{"", "Welcome to this host!\n@@ not a section\n"} {
-		s, err := Probe(t.Context(), local{prelude}, Scope{
+		s, err := Probe(t.Context(), local{Banner: prelude}, Scope{
 			Trees:    []string{filepath.Join(dir, "tree"), filepath.Join(dir, "verified"), filepath.Join(dir, "absent")},
 			Digested: []string{filepath.Join(dir, "verified")},
 			Paths:    []string{filepath.Join(dir, "single"), single, filepath.Join(dir, "single/dir"), filepath.Join(dir, "absent-file")},

@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
 // master runs the real script, by one of the shells a host's sh may be, on files of
@@ -50,14 +51,7 @@ func (m *master) Probe(ctx context.Context, c host.Cmd) (host.Result, error) {
 	if m.keep > 0 {
 		argv[6] = strconv.Itoa(m.keep)
 	}
-	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	var out, said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &said
-	var exit *exec.ExitError
-	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
-		return host.Result{}, err
-	}
-	return host.Result{Stdout: append([]byte(m.banner), out.Bytes()...), Stderr: said.Bytes(), Exit: cmd.ProcessState.ExitCode()}, nil
+	return hosttest.Local{Banner: m.banner}.Probe(ctx, host.Cmd{Argv: argv})
 }
 
 func (m *master) Run(ctx context.Context, c host.Cmd) (host.Result, error) {

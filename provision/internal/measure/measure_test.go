@@ -14,6 +14,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
 // local runs the script on this machine, with etcd's data below a directory.
@@ -32,16 +33,8 @@ func (l local) Probe(ctx context.Context, c host.Cmd) (host.Result, error) {
 		moved = strings.ReplaceAll(moved, "seconds="+host.Quote("30"), "seconds=1")
 		moved = "PATH=" + host.Quote(l.tool) + ":$PATH\n" + moved
 	}
-	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	cmd.Stdin = strings.NewReader(moved)
-	var out, errs strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	err := cmd.Run()
-	res := host.Result{Stdout: []byte("Welcome!\n" + out.String()), Stderr: []byte(errs.String())}
-	if exit, ok := err.(*exec.ExitError); ok {
-		res.Exit, err = exit.ExitCode(), nil
-	}
-	return res, err
+	c.Stdin = strings.NewReader(moved)
+	return hosttest.Local{Banner: "Welcome!\n"}.Probe(ctx, c)
 }
 
 // Every write is timed, on the disk of the directory that the data will be made in,

@@ -18,6 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
 // machine runs the scripts on this machine, with a simulated or real Puppet and a simulated systemd
@@ -51,14 +52,7 @@ func (m machine) run(ctx context.Context, c host.Cmd) (host.Result, error) {
 		}
 		cmd.Stdin = strings.NewReader(own(string(text)))
 	}
-	var out, said strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &said
-	err := cmd.Run()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
-		err = nil
-	}
-	return host.Result{Stdout: []byte(out.String()), Stderr: []byte(said.String()), Exit: cmd.ProcessState.ExitCode()}, err
+	return hosttest.Exec(cmd)
 }
 
 func (m machine) Probe(ctx context.Context, c host.Cmd) (host.Result, error) { return m.run(ctx, c) }

@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/etcd/etcdtest"
 )
 
@@ -33,14 +34,7 @@ type master struct {
 func (m master) Name() string { return "m1" }
 
 func (m master) Probe(ctx context.Context, c host.Cmd) (host.Result, error) {
-	cmd := exec.CommandContext(ctx, m.shell, c.Argv[1:]...)
-	var out, said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &said
-	var exit *exec.ExitError
-	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
-		return host.Result{}, err
-	}
-	return host.Result{Stdout: out.Bytes(), Stderr: said.Bytes(), Exit: cmd.ProcessState.ExitCode()}, nil
+	return hosttest.Exec(exec.CommandContext(ctx, m.shell, c.Argv[1:]...))
 }
 
 func (m master) Run(ctx context.Context, c host.Cmd) (host.Result, error) {

@@ -88,15 +88,7 @@ func TestAttestedHostKey(t *testing.T) {
 			}
 			target.KnownHosts = writeFile(t, "known_hosts", text)
 			target.Attested = c.attested
-			conn, err := ssh.Dial(context.Background(), target, bare(t))
-			if c.words != nil {
-				wantAuthError(t, err, c.words...)
-				return
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			conn.Close()
+			wantDial(t, target, c.words)
 		})
 	}
 }

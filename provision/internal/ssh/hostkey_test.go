@@ -157,15 +157,7 @@ func TestCertAuthority(t *testing.T) {
 			_, s := served(t, hosttest.Config{HostKeys: []xssh.Signer{signer}})
 			target := targetOf(s)
 			target.KnownHosts = writeFile(t, "known_hosts", c.marks+"@cert-authority node-*,other "+authority.line()+"\n")
-			conn, err := ssh.Dial(context.Background(), target, bare(t))
-			if c.words != nil {
-				wantAuthError(t, err, c.words...)
-				return
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			conn.Close()
+			wantDial(t, target, c.words)
 		})
 	}
 }
@@ -238,15 +230,7 @@ func TestCertificateOfNobody(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			target := targetOf(s)
 			target.KnownHosts = writeFile(t, "known_hosts", c.known+"\n")
-			conn, err := ssh.Dial(context.Background(), target, bare(t))
-			if c.words != nil {
-				wantAuthError(t, err, c.words...)
-				return
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			conn.Close()
+			wantDial(t, target, c.words)
 		})
 	}
 }
@@ -287,4 +271,18 @@ func TestTypicalFilesAreRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	dial(t, target, o)
+}
+
+// wantDial expects an authentication error with these words, or success if words is nil.
+func wantDial(t *testing.T, target ssh.Target, words []string) {
+	t.Helper()
+	conn, err := ssh.Dial(context.Background(), target, bare(t))
+	if words != nil {
+		wantAuthError(t, err, words...)
+		return
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn.Close()
 }

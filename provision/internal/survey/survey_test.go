@@ -1,7 +1,6 @@
 package survey
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -18,27 +17,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// local runs the survey on this machine, as its shell is and with what a start-up
-// file would print before it.
-type local struct{ prelude string }
-
-func (local) Name() string { return "here" }
-
-func (l local) Probe(ctx context.Context, c host.Cmd) (host.Result, error) {
-	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	cmd.Stdin = c.Stdin
-	var out, errs strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	err := cmd.Run()
-	res := host.Result{Stdout: []byte(l.prelude + out.String()), Stderr: []byte(errs.String())}
-	if exit, ok := err.(*exec.ExitError); ok {
-		res.Exit, err = exit.ExitCode(), nil
-	}
-	return res, err
-}
+type local = hosttest.Local
 
 // The script tells what this machine is, of which some can be known otherwise.
 func TestThisMachine(t *testing.T) {
@@ -48,7 +31,7 @@ func TestThisMachine(t *testing.T) {
 	}
 	defer l.Close()
 	ahead := func() time.Time { return time.Now().Add(-300 * time.Second) } // what is compared with is behind
-	f, err := Probe(t.Context(), local{"Welcome!\n@@ not a section\n"}, Scope{
+	f, err := Probe(t.Context(), local{Banner: "Welcome!\n@@ not a section\n"}, Scope{
 		Commands: []string{"sh", "no-such-command"}, Units: []string{"kubelet.service"}, Names: []string{"localhost", "no-such-name.invalid"},
 	}, ahead)
 	if err != nil {

@@ -1,10 +1,7 @@
 package upgrade
 
 import (
-	"compress/gzip"
 	"errors"
-	"io"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +9,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/calico/calicotest"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
@@ -32,19 +30,7 @@ func input(t *testing.T) operation.Input {
 	if c == nil {
 		t.Fatal(problems)
 	}
-	f, err := os.Open("../../internal/calico/testdata/calico-v3.30.1.yaml.gz")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	unzipped, err := gzip.NewReader(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	calico, err := io.ReadAll(unzipped)
-	if err != nil {
-		t.Fatal(err)
-	}
+	calico := calicotest.Manifest(t)
 	bundle, err := trust.Generate(time.Now())
 	if err != nil {
 		t.Fatal(err)
