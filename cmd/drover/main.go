@@ -15,20 +15,21 @@ import (
 )
 
 func main() {
-	// Whoever reads our output may go away, as Puppet does when its timeout
-	// expires; that must not kill drover in the middle of a change.
+	// The reader of the output may exit, as Puppet does after its timeout. That must not kill
+	// drover in the middle of a change.
 	signal.Ignore(syscall.SIGPIPE)
-	// What the Kubernetes client says beside its errors is not for operators.
+	// The log messages of client-go are of no use to operators.
 	klog.SetLogger(logr.Discard())
 	ctx, cancel := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	if !signal.Ignored(syscall.SIGHUP) { // as nohup has it
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	go func() {
 		cancel(cli.Signal{Signal: (<-signals).(syscall.Signal)})
-		// A terminal that is closed may say so twice. Any other second signal ends the program at once.
+		// A closed terminal may send SIGHUP twice. Any other second signal ends the process at
+		// once.
 		signal.Ignore(syscall.SIGHUP)
 		signal.Stop(signals)
 	}()

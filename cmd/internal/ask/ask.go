@@ -1,5 +1,4 @@
-// Package ask asks the operator for secrets, on the terminal that drover was
-// started from and without echo. It knows nothing of what they are for.
+// Package ask prompts for secrets on the controlling terminal, without echo.
 package ask
 
 import (
@@ -12,17 +11,16 @@ import (
 	"golang.org/x/term"
 )
 
-// ErrNoTerminal says that there is nobody to ask.
+// ErrNoTerminal means that the process has no controlling terminal.
 var ErrNoTerminal = errors.New("there is no terminal to ask on")
 
-// Terminal is where secrets are asked for, one at a time. The zero value is the
-// terminal the process belongs to, wherever its input comes from and its output
-// goes: a secret is nothing to pipe.
+// Terminal prompts for one secret at a time. It uses /dev/tty, even if the standard streams are
+// redirected. The zero value is ready for use.
 type Terminal struct {
 	mu sync.Mutex
 }
 
-// Present tells whether there is somebody to ask.
+// Present reports whether the process has a controlling terminal.
 func (t *Terminal) Present() bool {
 	tty, err := open()
 	if err != nil {
@@ -40,8 +38,8 @@ func open() (*os.File, error) {
 	return tty, nil
 }
 
-// Secret asks a question and reads a line that is not shown. When ctx ends first,
-// the terminal is left as it was.
+// Secret prints a prompt and reads a line without echo. If ctx is canceled first, it restores the
+// terminal's settings.
 func (t *Terminal) Secret(ctx context.Context, question string) ([]byte, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -63,9 +61,9 @@ func (t *Terminal) Secret(ctx context.Context, question string) ([]byte, error) 
 		err  error
 	}
 	answers := make(chan answer, 1)
-	go func() { // ends with the line, at the latest with the process
+	go func() { // the read cannot be canceled; it may last until the process exits
 		line, err := term.ReadPassword(int(tty.Fd()))
-		fmt.Fprintln(tty) // the one that was not shown
+		fmt.Fprintln(tty) // the newline was not echoed
 		tty.Close()
 		answers <- answer{line, err}
 	}()
@@ -76,7 +74,7 @@ func (t *Terminal) Secret(ctx context.Context, question string) ([]byte, error) 
 		}
 		return a.line, nil
 	case <-ctx.Done():
-		_ = term.Restore(int(tty.Fd()), before) // what else could be done
+		_ = term.Restore(int(tty.Fd()), before) // best effort
 		fmt.Fprintln(tty)
 		return nil, context.Cause(ctx)
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 )
 
-// askForSudo asks for the password that sudo wants, before anything else: nobody is
-// to wait for hosts first.
+// askForSudo prompts for the sudo password. It runs before any host is contacted, so that the
+// operator does not have to wait for the prompt.
 func (a *app) askForSudo(ctx context.Context) error {
 	if !a.terminal.Present() {
 		return usageError("--ask-become-pass asks on a terminal, and there is none: write ssh { become_password = file(…) } into the inventory")
@@ -23,8 +23,8 @@ func (a *app) askForSudo(ctx context.Context) error {
 	return nil
 }
 
-// passphrases asks for those of encrypted keys, beside what p shows. It is asked
-// again for one that was wrong.
+// passphrases returns a function that prompts for the passphrase of an encrypted SSH key, and
+// pauses the progress display p meanwhile. A second call for a key means that the answer was wrong.
 func (a *app) passphrases(p *view.Progress) func(context.Context, string) ([]byte, error) {
 	var mu sync.Mutex
 	asked := map[string]bool{}
@@ -32,7 +32,7 @@ func (a *app) passphrases(p *view.Progress) func(context.Context, string) ([]byt
 		question := fmt.Sprintf("Passphrase for %s: ", file)
 		mu.Lock()
 		if asked[file] {
-			question = "That was not it. " + question
+			question = "Wrong passphrase. " + question
 		}
 		asked[file] = true
 		mu.Unlock()

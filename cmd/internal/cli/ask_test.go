@@ -101,7 +101,7 @@ func TestSecretsAreAskedForOnTheTerminal(t *testing.T) {
 	x.shows(`Passphrase for \S+/id:\s*\z`)
 	x.tmux("send-keys", "-l", "not this")
 	x.tmux("send-keys", "Enter")
-	x.shows(`That was not it. Passphrase for \S+/id:\s*\z`)
+	x.shows(`Wrong passphrase. Passphrase for \S+/id:\s*\z`)
 	x.tmux("send-keys", "-l", keyPhrase)
 	x.tmux("send-keys", "Enter")
 	all := x.shows(`(?s)exit code \d.* echo `)

@@ -14,8 +14,8 @@ func bgpStatusCommand(a *app) *cobra.Command {
 		Short: "Show every BGP session from both ends, and what is wrong with it",
 		Long: `status shows each session between a host and a BIG-IP as the host's BIRD sees it
 and, where drover may read the BIG-IP (manage = "ssh"), as the BIG-IP sees it,
-with its routes judged; elsewhere the BIG-IP's end is unverified. It only looks.
-Exit code 0: all is well; 2: something is not; 69: a host is away.`,
+and checks its routes. Otherwise the BIG-IP's end is unverified. It changes nothing.
+Exit code 0: no problems; 2: there are problems; 69: a host is unreachable.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return inspect(c.Context(), a, func(o *status.Observation) (bool, error) {

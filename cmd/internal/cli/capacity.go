@@ -17,27 +17,26 @@ func capacityCommand(a *app) *cobra.Command {
 	var what whatIfFlags
 	c := &cobra.Command{
 		Use:   "capacity",
-		Short: "Judge whether the cluster can hold what it must, with every check's arithmetic",
-		Long: `capacity shows what the cluster has and takes: masters and nodes by failure domain,
-addresses, BGP sessions and routes, room; and judges it by every check up to a tier:
+		Short: "Check that the cluster has enough capacity, and show the calculations",
+		Long: `capacity summarizes the cluster: masters and nodes by failure domain, addresses, BGP
+sessions, routes and free resources. Then it runs all checks up to a tier:
 
-  0  the inventory alone; no host is asked
-  1  what the hosts are, and, where the cluster exists, what its pods ask for
-  2  measurements, for some seconds a master: writes to the disk of etcd's data (200 of
-     2300 bytes to a file of its own, which is gone then; not where an etcd runs, unless
-     --allow-live), the way between masters (ping), clocks, and what a hypervisor takes
+  0  the inventory alone; no host is contacted
+  1  the hosts' hardware and, if the cluster exists, the requests of its pods
+  2  measurements, a few seconds per master: etcd's disk (200 writes of 2300 bytes to a
+     temporary file; skipped where etcd runs, unless --allow-live), latency between
+     masters (ping), clocks, and CPU steal time
 
 "drover capacity checks" is the reference of the checks. apply, node add, node remove
-and node replace make those of tier 0 and 1 for what there will be, and begin nothing
-when one FAILs.
+and node replace run tiers 0 and 1 for the resulting cluster, and change nothing if a
+check FAILs.
 
-What is to be borne for a while is waived in the inventory, and what is to be judged
-otherwise has its threshold set:
+The inventory can waive a check for a limited time, or change its threshold:
 
   capacity {
-    profile = "lean" # or standard, large: what masters are to have
+    profile = "lean" # or standard, large: the required size of masters
     waive "master-memory" {
-      hosts   = ["kube-master-1"] # all without this line
+      hosts   = ["kube-master-1"] # default: all hosts
       reason  = "more is ordered"
       expires = "2027-01-31"
     }
@@ -46,50 +45,48 @@ otherwise has its threshold set:
     }
   }
 
-With "reservation" in that block ("gdc", "gke", "eks" or "aks": whose figures) apply has
-every kubelet keep back from pods what the model says of the machine it is on, and room
-is judged by that.
+With "reservation" in that block ("gdc", "gke", "eks" or "aks"), apply configures each
+kubelet to reserve resources by that provider's formula, and the checks use the result.
 
-What would be can be asked as well; no other host is asked for it. The report says on top
-what was supposed:
+These flags evaluate hypothetical changes, which the report lists at the top:
 
   --add-nodes 10 --like kube-node-1   ten more, each in the failure domain with the fewest
   --remove NAME                       without a host
   --lose DOMAIN                       its hosts are down; it counts as one that may be lost
-  --workload web=120,500m,512Mi       declared besides, or instead of one of that name
-  --grow 1.5                          so many times the pods declared and running
+  --workload web=120,500m,512Mi       adds a workload, or replaces the one of that name
+  --grow 1.5                          multiplies the declared and running pods
 
-Whatever is asked, the report tells how many nodes can be added until address blocks, the
-masters' profile, the mesh or a BIG-IP's max_peers or max_routes run out, and which does
-first; and of each declared workload for how many more of its pods there is room.
+The report always shows how many nodes can be added, and which limit is reached first:
+address blocks, the masters' profile, the mesh, or a BIG-IP's max_peers or max_routes.
+It also shows how many more pods of each declared workload fit.
 
--o json keeps to the schema that "drover capacity schema" prints; -o html is a
-page to mail or to print, which needs nothing beside it. Exit code 0: nothing that FAILs;
-3: something does, and is not waived; 69: else, a host is away.`,
+-o json follows the schema that "drover capacity schema" prints; -o html writes a
+self-contained page. Exit code 0: no check FAILs; 3: a check FAILs and is not waived;
+69: no check FAILs, but a host is unreachable.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, given []string) error {
 			if len(given) > 0 {
 				return usageError("%s has no command %q: use one of these: checks, schema", c.CommandPath(), given[0])
 			}
 			if live && tier < 2 {
-				return usageError("--allow-live is about what is measured: it needs --tier=2")
+				return usageError("--allow-live applies to measurements: it needs --tier=2")
 			}
-			suppose, err := what.read(c)
+			whatIf, err := what.read(c)
 			if err != nil {
 				return err
 			}
 			load := a.load
-			if tier == 0 { // what no host is asked for needs no more than validate does
+			if tier == 0 { // no host is contacted, so the inventory only has to be valid
 				load = a.read
 			}
 			cluster, err := load()
 			if err != nil {
 				return err
 			}
-			if err := suppose.Refused(cluster); err != nil {
+			if err := whatIf.Refused(cluster); err != nil {
 				return usageError("%w", err)
 			}
-			r := readiness.ReportCapacity(c.Context(), cluster, a.runOptions(nil).Options, readiness.CapacityTask{Tier: int(tier), Live: live, WhatIf: suppose})
+			r := readiness.ReportCapacity(c.Context(), cluster, a.runOptions(nil).Options, readiness.CapacityTask{Tier: int(tier), Live: live, WhatIf: whatIf})
 			if err := c.Context().Err(); err != nil {
 				return err
 			}
@@ -102,8 +99,8 @@ page to mail or to print, which needs nothing beside it. Exit code 0: nothing th
 	}
 	format.Format = view.Text
 	c.Flags().VarP(&format, "output", "o", "text, json or html")
-	c.Flags().Var(&tier, "tier", "up to which tier: 0 (the inventory), 1 (the hosts as well) or 2 (measurements as well)")
-	c.Flags().BoolVar(&live, "allow-live", false, "measure the disks of etcds that are in use as well: their commits wait meanwhile")
+	c.Flags().Var(&tier, "tier", "highest tier of checks: 0 (the inventory), 1 (the hosts as well) or 2 (measurements as well)")
+	c.Flags().BoolVar(&live, "allow-live", false, "also measure the disks of running etcd members, which delays their commits")
 	what.add(c)
 	c.Flags().Var(&on, "fail-on", "exit with code 4 on warnings: error or warn")
 	c.AddCommand(capacityChecks(a), schemaCommand(a))
@@ -130,7 +127,7 @@ func capacityCode(r readiness.CapacityReport, on failOn) error {
 	return nil
 }
 
-// tierFlag is up to which tier is judged.
+// tierFlag is the value of --tier: the highest tier of capacity checks to run.
 type tierFlag int
 
 func (f *tierFlag) String() string  { return strconv.Itoa(int(*f)) }
@@ -149,10 +146,9 @@ func capacityChecks(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
 		Use:   "checks",
-		Short: "Print the reference of all capacity checks: what each judges, its formula and its source",
-		Long: `checks prints every capacity check there is: its id, which is API, the tier in which
-it can be told, what it judges, by which formula and threshold, whose threshold that
-is, and an example. It needs no inventory.`,
+		Short: "Print the reference of all capacity checks: purpose, formula and source",
+		Long: `checks prints every capacity check: its stable id, its tier, its purpose, its formula,
+its threshold with the source, and an example. It needs no inventory.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
 			return a.view.CapacityChecks(readiness.CapacityReference(), format)

@@ -56,7 +56,7 @@ func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.C
 			return provision.CheckReport{}, err
 		}
 	}
-	collectLess(cluster)
+	tuneGC(cluster)
 	o := a.runOptions(nil)
 	o.Warn = nil // a cluster in sync prints nothing
 	return provision.Check(c.Context(), cluster, o)

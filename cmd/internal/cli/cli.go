@@ -28,7 +28,7 @@ type Streams struct {
 	Out, Err io.Writer
 }
 
-// app is what every verb shares: the streams and the root command's flags.
+// app holds what all commands share: the streams and the root command's flags.
 type app struct {
 	streams   Streams
 	view      view.View
@@ -38,16 +38,16 @@ type app struct {
 	secrets   redact.Cleaner
 	terminal  ask.Terminal
 	askSudo   bool
-	// sudoPassword is what was asked for; nil when nobody was.
+	// sudoPassword returns the password from the prompt; nil without --ask-become-pass.
 	sudoPassword func(context.Context) (string, error)
-	log          *runlog.Log // of what works on hosts
+	log          *runlog.Log // only for commands that contact hosts
 
-	input   *bufio.Reader  // of answers; nil before the first
-	command *cobra.Command // that was understood: what goes wrong from here on is no usage error
-	changes bool           // it has begun to change hosts
+	input   *bufio.Reader  // reads answers to prompts; nil before the first
+	command *cobra.Command // set after parsing; later errors are not usage errors
+	changes bool           // the run has started to change hosts
 
 	deadline       deadline
-	nonInteractive bool // nobody is asked anything, and no host is removed
+	nonInteractive bool // no prompts, and no removal of hosts
 }
 
 // Run runs drover with its arguments and returns the exit code.
@@ -59,28 +59,28 @@ func Run(ctx context.Context, args []string, s Streams) int {
 	select {
 	case code := <-ended:
 		return code
-	case <-a.deadline.over: // the process ends, and with it whatever hangs
+	case <-a.deadline.over: // the process exits, which ends any goroutine that hangs
 		return a.abandon(ctx)
 	}
 }
 
-// abandon ends a run that did not end by its deadline. Whoever reads what it says may
-// hang as well.
+// abandon gives up on a run that has passed its deadline. The message has a timeout of its own,
+// because writing to standard error may block too.
 func (a *app) abandon(ctx context.Context) int {
 	err := fmt.Errorf("%w and cut off: it did not end in time; a lock that it held is free when its lease ends; the same command goes on", &DeadlineError{a.deadline.limit})
-	told := make(chan struct{})
+	written := make(chan struct{})
 	go func() {
-		defer close(told)
+		defer close(written)
 		fmt.Fprintf(a.streams.Err, "drover: %v\n", err)
 	}()
 	select {
-	case <-told:
+	case <-written:
 	case <-time.After(overtime / 2):
 	}
 	return exitCode(ctx, err)
 }
 
-// run is Run without a look at the time.
+// run executes the command. Unlike Run, it waits for it without a limit.
 func (a *app) run(ctx context.Context, args []string) int {
 	defer func() { a.deadline.end() }()
 	root := a.root()
@@ -90,7 +90,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 		err = codeError{exitUsage, err}
 	}
 	if err != nil && a.command != nil {
-		err = overtaken(a.command.Context(), err)
+		err = withDeadline(a.command.Context(), err)
 	}
 	a.view.Error(err, quiet(err))
 	code := exitCode(ctx, err)
@@ -101,8 +101,8 @@ func (a *app) run(ctx context.Context, args []string) int {
 	return code
 }
 
-// quiet says whether an error is an exit code and no more. Whoever closed our
-// output, as head does, does not want to hear that it is closed.
+// quiet reports whether err needs no message: it only carries an exit code, or the reader of the
+// output has closed the pipe, as head does.
 func quiet(err error) bool {
 	own, ok := err.(codeError)
 	return ok && own.err == nil || isOutputClosed(err)
@@ -117,11 +117,11 @@ SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 		SilenceUsage: true, SilenceErrors: true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			a.command, a.view.Repeat = c, a.found()
+			a.command, a.view.Repeat = c, a.inventoryFlags()
 			if a.askSudo && a.nonInteractive {
 				return usageError("--ask-become-pass asks, and --non-interactive forbids that: write ssh { become_password = file(…) } into the inventory")
 			}
-			if a.nonInteractive || c.Name() == checkName { // Puppet may be who reads
+			if a.nonInteractive || c.Name() == checkName { // Puppet may read the output
 				a.streams.Out, a.streams.Err = view.ASCII(a.streams.Out), view.ASCII(a.streams.Err)
 				a.view.Out, a.view.Err = a.streams.Out, a.streams.Err
 			}
@@ -147,9 +147,9 @@ SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 	flags.StringArrayVar(&a.options.VarFiles, "var-file", nil, "`file` of variables: NAME = VALUE lines, or a JSON object (repeatable)")
 	a.view.Log = view.LogText
 	flags.Var(&a.view.Log, "log-format", "`format` of messages on standard error: text or json (see `drover help logs`)")
-	flags.StringVar(&a.logDir, "log-dir", "", "`directory` of the logs that are kept of runs, or none (default $XDG_STATE_HOME/drover/runs; see `drover help logs`)")
-	flags.DurationVar(&a.deadline.limit, "deadline", 0, "when to be done at the latest, as in 40m: stop before, as SIGTERM does (default: none; of check: 1m)")
-	flags.BoolVar(&a.nonInteractive, "non-interactive", false, "ask nobody anything, and remove no host; apply, upgrade and node add need no --auto-approve")
+	flags.StringVar(&a.logDir, "log-dir", "", "`directory` for run logs, or none (default $XDG_STATE_HOME/drover/runs; see `drover help logs`)")
+	flags.DurationVar(&a.deadline.limit, "deadline", 0, "time limit of the run, such as 40m; it stops in time, as on SIGTERM (default: none; for check: 1m)")
+	flags.BoolVar(&a.nonInteractive, "non-interactive", false, "never prompt, and remove no host; apply, upgrade and node add need no --auto-approve")
 	flags.BoolVarP(&a.askSudo, "ask-become-pass", "K", false, "ask on the terminal for the password that sudo wants, where the inventory has no become_password")
 	root.AddCommand(
 		validateCommand(a),
@@ -167,11 +167,11 @@ SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 		group("artifacts", "Pin what hosts install", artifactsLockCommand(a)),
 		group("etcd", "Take a snapshot of etcd", etcdSnapshotCommand(a)),
 		group("bgp", "Show the BGP sessions, and what to enter on a BIG-IP", bgpRenderCommand(a), bgpStatusCommand(a)),
-		group("inventory", "Begin an inventory, show it as drover understands it, or format it", inventoryInitCommand(a), inventoryShowCommand(a), inventoryFmtCommand(a),
-			group("import", "Write rows of hosts that something else knows", inventoryImportCommand(a))),
+		group("inventory", "Create, import, show or format an inventory", inventoryInitCommand(a), inventoryShowCommand(a), inventoryFmtCommand(a),
+			group("import", "Import hosts from another system", inventoryImportCommand(a))),
 		group("node", "Add, drain, remove and replace nodes and masters",
 			nodeAddCommand(a), nodeRemoveCommand(a), nodeReplaceCommand(a), nodeDrainCommand(a), nodeCordonCommand(a), nodeUncordonCommand(a)),
-		group("lock", "Show who holds the fleet's lock, or take it from a run that is gone", lockShowCommand(a), lockBreakCommand(a)),
+		group("lock", "Show which run holds the fleet's lock, or break the lock of a dead run", lockShowCommand(a), lockBreakCommand(a)),
 		versionCommand(a),
 		manCommand(a),
 		helpExitCodes(),
@@ -185,8 +185,8 @@ SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 	return root
 }
 
-// group is a command that only holds others. Left to itself, cobra answers a
-// misspelt verb of a group with help and success.
+// group returns a command that only has subcommands. It rejects an unknown subcommand, for which
+// cobra would print help and exit with 0.
 func group(use, short string, verbs ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short}
 	c.AddCommand(verbs...)
@@ -206,7 +206,7 @@ func group(use, short string, verbs ...*cobra.Command) *cobra.Command {
 	return c
 }
 
-// args is cobra's check with a hint at help.
+// args adds a hint at --help to the errors of a cobra argument check.
 func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(c *cobra.Command, given []string) error {
 		if err := check(c, given); err != nil {
@@ -216,13 +216,13 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// outputFlag adds -o to a verb.
+// outputFlag adds -o to a command.
 func outputFlag(c *cobra.Command, format *view.Format) {
 	*format = view.Text
 	c.Flags().VarP(format, "output", "o", "text or json")
 }
 
-// paths is where the inventory is.
+// paths returns the files and directories of the inventory.
 func (a *app) paths() []string {
 	if len(a.inventory) > 0 {
 		return a.inventory
@@ -233,9 +233,9 @@ func (a *app) paths() []string {
 	return []string{"."}
 }
 
-// found are the flags that say which inventory this call is about. A variable's value stays out:
-// it may be a password.
-func (a *app) found() string {
+// inventoryFlags returns the flags that select the inventory, for use in suggested commands. It
+// omits the values of variables, which may be passwords.
+func (a *app) inventoryFlags() string {
 	var flags []string
 	for _, path := range a.inventory {
 		flags = append(flags, "-i "+host.Quote(path))
@@ -250,8 +250,7 @@ func (a *app) found() string {
 	return strings.Join(flags, " ")
 }
 
-// read reads the inventory and shows warnings. What is wrong is an error of
-// diag.Problems.
+// read loads the inventory and shows its warnings. Its error is a diag.Problems.
 func (a *app) read() (*inventory.Cluster, error) {
 	c, problems := a.options.Load(a.paths()...)
 	if c == nil {
@@ -262,7 +261,7 @@ func (a *app) read() (*inventory.Cluster, error) {
 	return c, nil
 }
 
-// readSilently reads it and shows no warnings.
+// readSilently loads the inventory without showing warnings.
 func (a *app) readSilently() (*inventory.Cluster, error) {
 	c, problems := a.options.Load(a.paths()...)
 	if c == nil {
@@ -278,8 +277,8 @@ func (a *app) hideSecrets(c *inventory.Cluster) {
 	}
 }
 
-// load reads an inventory that says enough to make a cluster of it: what every
-// verb that works on hosts begins with.
+// load is the first step of every command that contacts hosts. It opens the run log, loads the
+// inventory and checks that it is complete enough to provision a cluster.
 func (a *app) load() (*inventory.Cluster, error) {
 	a.keepLog()
 	c, err := a.read()

@@ -11,10 +11,10 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// What a shell offers when somebody presses the Tab key. Names come from the inventory's
-// files alone: no host is asked. Where those cannot be read, nothing is offered or said.
+// Shell completion. Names come from the inventory files; no host is contacted. If the files cannot
+// be read, there are no suggestions and no error.
 
-// pick takes names from an inventory.
+// pick selects names from an inventory.
 type pick func(*inventory.Cluster) []string
 
 func pickNodes(c *inventory.Cluster) []string { return inventory.Names(c.KubeNodes) }
@@ -38,7 +38,7 @@ func pickDomains(c *inventory.Cluster) []string {
 	return all
 }
 
-// completedArgs says which commands take names as arguments, and which names.
+// completedArgs returns the names to suggest as arguments, by command.
 func completedArgs() map[string]pick {
 	return map[string]pick{
 		"node add": pickNodes, "node remove": pickHosts, "node replace": pickHosts, "node drain": pickHosts,
@@ -46,15 +46,15 @@ func completedArgs() map[string]pick {
 	}
 }
 
-// completedFlags says which flags take names, whatever command they are of.
+// completedFlags returns the names to suggest as values, by flag, for all commands.
 func completedFlags() map[string]pick {
 	return map[string]pick{"prune": pickHosts, "replace": pickHosts, "remove": pickHosts, "like": pickNodes, "lose": pickDomains}
 }
 
-// worded is a flag's value that takes one of some words.
-type worded interface{ Words() []string }
+// enumFlag is a flag that accepts one of a fixed list of words.
+type enumFlag interface{ Words() []string }
 
-// complete has all commands offer what they take.
+// complete registers completion for the arguments and flags of all commands.
 func (a *app) complete(root *cobra.Command) {
 	for path, names := range completedArgs() {
 		if c, rest, err := root.Find(strings.Fields(path)); err == nil && len(rest) == 0 {
@@ -70,14 +70,14 @@ func (a *app) complete(root *cobra.Command) {
 		}
 		flag := func(f *pflag.Flag) {
 			var offer cobra.CompletionFunc
-			if w, ok := f.Value.(worded); ok {
+			if w, ok := f.Value.(enumFlag); ok {
 				offer = cobra.FixedCompletions(w.Words(), cobra.ShellCompDirectiveNoFileComp)
 			} else if pick, ok := names[f.Name]; ok && strings.HasPrefix(f.Value.Type(), "string") {
 				offer = a.offer(pick)
 			} else {
 				return
 			}
-			_ = c.RegisterFlagCompletionFunc(f.Name, offer) // fails only for a flag that is not there
+			_ = c.RegisterFlagCompletionFunc(f.Name, offer) // fails only for an unknown flag
 		}
 		c.Flags().VisitAll(flag)
 		c.PersistentFlags().VisitAll(flag)
@@ -88,16 +88,16 @@ func (a *app) complete(root *cobra.Command) {
 	walk(root)
 }
 
-// offer completes names of the inventory, each once, as far as the command takes more.
+// offer suggests names from the inventory that are not on the command line yet.
 func (a *app) offer(names pick) cobra.CompletionFunc {
-	return func(c *cobra.Command, given []string, begun string) ([]string, cobra.ShellCompDirective) {
+	return func(c *cobra.Command, given []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		cluster, _ := a.options.LoadPart(a.paths()...)
 		if cluster == nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		var all []string
 		for _, name := range names(cluster) {
-			if strings.HasPrefix(name, begun) && !slices.Contains(given, name) {
+			if strings.HasPrefix(name, prefix) && !slices.Contains(given, name) {
 				all = append(all, name)
 			}
 		}
@@ -106,7 +106,7 @@ func (a *app) offer(names pick) cobra.CompletionFunc {
 }
 
 // completeHelp offers topics and commands.
-func completeHelp(c *cobra.Command, given []string, begun string) ([]string, cobra.ShellCompDirective) {
+func completeHelp(c *cobra.Command, given []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	root := c.Root()
 	var all []guide.Topic
 	if len(given) == 0 {
@@ -122,7 +122,7 @@ func completeHelp(c *cobra.Command, given []string, begun string) ([]string, cob
 	}
 	var out []string
 	for _, t := range all {
-		if strings.HasPrefix(t.Name, begun) {
+		if strings.HasPrefix(t.Name, prefix) {
 			out = append(out, cobra.CompletionWithDesc(t.Name, t.Title))
 		}
 	}

@@ -10,33 +10,32 @@ import (
 )
 
 const (
-	// checkDeadline is how long a check may take when nobody says.
+	// checkDeadline is the default deadline of `drover check`.
 	checkDeadline = time.Minute
-	// mostReserve is how long before its deadline a run that changes hosts stops, at most:
-	// what is under way has two thirds of that to end, and the rest is for giving the lock
-	// back and telling what is where.
-	mostReserve = 45 * time.Second
-	// overtime is how long after its deadline drover is there, at most.
+	// maxReserve limits how long before its deadline a run stops starting changes. Running changes
+	// get two thirds of that time; the rest is for releasing the lock and for the report.
+	maxReserve = 45 * time.Second
+	// overtime is how long the process may outlive its deadline.
 	overtime = time.Second
 )
 
-// deadline is when a run has to be over, whatever it is at.
+// deadline limits the total duration of a run.
 type deadline struct {
 	limit time.Duration // --deadline; 0 is none
-	grace time.Duration // of what is under way when the run stops; 0 is the usual one
-	over  chan struct{} // closed when nobody waits for the run any more
+	grace time.Duration // for running changes after a stop; 0 is the default
+	over  chan struct{} // closed when Run must stop waiting for the command
 	end   func()        // releases the timers
 }
 
-// DeadlineError is why a run was stopped: its time was up.
+// DeadlineError means that a run was stopped by its deadline.
 type DeadlineError struct{ Limit time.Duration }
 
 func (e *DeadlineError) Error() string { return fmt.Sprintf("stopped by the deadline of %s", e.Limit) }
 
 func newDeadline() deadline { return deadline{over: make(chan struct{}), end: func() {}} }
 
-// begin has a command's context end in time: when the deadline comes, or for what
-// changes hosts a while before.
+// begin starts the timers. The command's context is canceled at the deadline, or somewhat earlier
+// if the command changes hosts.
 func (d *deadline) begin(c *cobra.Command) error {
 	flag := c.Flags().Lookup("deadline")
 	if flag != nil && flag.Changed && d.limit <= 0 {
@@ -50,9 +49,9 @@ func (d *deadline) begin(c *cobra.Command) error {
 	}
 	var reserve time.Duration
 	if takesLock(c) {
-		reserve = min(mostReserve, d.limit/3)
+		reserve = min(maxReserve, d.limit/3)
 		if d.grace = reserve * 2 / 3; d.grace > time.Second {
-			d.grace = d.grace.Truncate(time.Second) // people read it
+			d.grace = d.grace.Truncate(time.Second) // it appears in messages
 		}
 	}
 	ctx, cancel := context.WithCancelCause(c.Context())
@@ -67,8 +66,8 @@ func (d *deadline) begin(c *cobra.Command) error {
 	return nil
 }
 
-// overtaken is an error that says that the deadline is behind it, where it is.
-func overtaken(ctx context.Context, err error) error {
+// withDeadline adds the DeadlineError to err if the deadline has canceled ctx.
+func withDeadline(ctx context.Context, err error) error {
 	var late *DeadlineError
 	if quiet(err) || errors.As(err, &late) || !errors.As(context.Cause(ctx), &late) {
 		return err

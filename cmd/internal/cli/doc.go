@@ -1,5 +1,4 @@
-// Package cli is drover's command line: one file per verb, and each verb parses,
-// calls and renders. What it does is elsewhere, in inventory and provision; how
-// it looks, in view. What scripts rely on (verbs, flags, exit codes) is frozen
-// in testdata/surface.golden.
+// Package cli is drover's command line. Each command parses its flags, calls packages inventory and
+// provision, and renders the result with package view. testdata/surface.golden pins what scripts
+// rely on: commands, flags and exit codes.
 package cli

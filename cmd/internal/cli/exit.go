@@ -28,28 +28,28 @@ const (
 	exitTerminated  = 143
 )
 
-// exitCodes says what each means; `drover help exit-codes` shows it.
+// exitCodes is the content of `drover help exit-codes`.
 var exitCodes = []struct {
 	code    int
 	meaning string
 }{
-	{exitOK, "done, or nothing to do; check: all is as the inventory says, or a live run of it is at work"},
-	{exitError, "error, or something on a host stands in the way (preflight, apply), or the deadline came (--deadline)"},
-	{exitChanges, "there are changes to make (check, plan, inventory fmt and import --check; apply with --detailed-exitcode), or something is not well (status, bgp status)"},
-	{exitCapacity, "the cluster cannot hold what it must: a capacity check FAILs"},
+	{exitOK, "done, or nothing to do; check: the cluster matches the inventory, or a run is applying it"},
+	{exitError, "error, or a preflight check failed (preflight, apply), or the deadline passed (--deadline)"},
+	{exitChanges, "there are changes to make (check, plan, inventory fmt and import --check; apply with --detailed-exitcode), or something is unhealthy (status, bgp status)"},
+	{exitCapacity, "not enough capacity: a capacity check FAILs"},
 	{exitWarnings, "warnings, with --fail-on=warn (validate, capacity, preflight)"},
 	{exitUsage, "wrong usage"},
-	{exitInventory, "the inventory is not valid, or does not fit the cluster there is"},
-	{exitUnreachable, "a host is unreachable, or had not answered when the deadline came"},
+	{exitInventory, "the inventory is not valid, or conflicts with the existing cluster"},
+	{exitUnreachable, "a host is unreachable, or did not answer before the deadline"},
 	{exitBusy, "another drover holds the fleet's lock, or it was lost"},
-	{exitAuth, "a host refuses us, or its host key is not the known one"},
+	{exitAuth, "a host rejects the login, or its host key is unknown or has changed"},
 	{exitHangup, "its terminal was closed (SIGHUP)"},
 	{exitInterrupt, "interrupted (SIGINT)"},
 	{exitTerminated, "terminated (SIGTERM)"},
 }
 
-// codeError is an outcome that has an exit code of its own. Without err, all
-// there is to say was said.
+// codeError is an error with a specific exit code. A nil err means that the command has already
+// printed its result.
 type codeError struct {
 	code int
 	err  error
@@ -64,17 +64,17 @@ func (e codeError) Error() string {
 
 func (e codeError) Unwrap() error { return e.err }
 
-// usageError is a wrong call: of a flag, an argument, a verb.
+// usageError returns the error for an invalid command, flag or argument.
 func usageError(format string, args ...any) error {
 	return codeError{exitUsage, fmt.Errorf(format, args...)}
 }
 
-// Signal is why a context was cancelled, when a signal did it.
+// Signal is the cause of a context that a signal has canceled.
 type Signal struct{ syscall.Signal }
 
 func (s Signal) Error() string { return "stopped by a signal: " + s.Signal.String() }
 
-// exitCode is what the program ends with.
+// exitCode maps the result of a command to the process's exit code.
 func exitCode(ctx context.Context, err error) int {
 	var own codeError
 	var problems diag.Problems

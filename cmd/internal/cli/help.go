@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 )
 
-// pageWidth is how wide pages of the guide are at most, in columns; code may be wider.
+// pageWidth is the column at which pages of the guide are wrapped. Code is not wrapped.
 const pageWidth = 80
 
 // helpCommand shows a page of the guide, or what a command does.
@@ -50,7 +50,8 @@ page is shown.`,
 	}
 }
 
-// subject is what help is asked about: a page or a command; neither, when nothing is given.
+// subject resolves the arguments of help to a page or a command. Without arguments it returns
+// neither.
 func subject(root *cobra.Command, given []string) (page string, command *cobra.Command, err error) {
 	if len(given) == 0 {
 		return "", nil, nil
@@ -69,7 +70,7 @@ func subject(root *cobra.Command, given []string) (page string, command *cobra.C
 		suggestion(rest[0], names(command.Commands())), command.CommandPath())
 }
 
-// suggestion asks whether a word was meant to be a known one, if one is near.
+// suggestion returns "did you mean …?" if word is close to a known one, or "".
 func suggestion(word string, known []string) string {
 	all := &cobra.Command{SuggestionsMinimumDistance: 2}
 	for _, name := range known {
@@ -83,7 +84,7 @@ func suggestion(word string, known []string) string {
 	return fmt.Sprintf("did you mean %s? ", strings.Join(near, " or "))
 }
 
-// names are those of the commands that help lists.
+// names returns the names of the commands that are not hidden.
 func names(commands []*cobra.Command) []string {
 	var all []string
 	for _, c := range commands {
@@ -94,7 +95,7 @@ func names(commands []*cobra.Command) []string {
 	return all
 }
 
-// topicNames are all that help knows, by its first argument.
+// topicNames returns all valid first arguments of help.
 func topicNames(root *cobra.Command) []string {
 	var all []string
 	for _, t := range topics(root) {
@@ -103,7 +104,7 @@ func topicNames(root *cobra.Command) []string {
 	return append(all, names(root.Commands())...)
 }
 
-// topics are the pages, and the commands that are nothing but a text.
+// topics returns the pages of the guide and cobra's additional help topics.
 func topics(root *cobra.Command) []guide.Topic {
 	all := guide.Topics()
 	for _, c := range root.Commands() {
@@ -129,7 +130,7 @@ func topicList(root *cobra.Command) string {
 	return b.String()
 }
 
-// pageText is a page, with a hint at the command that has the same name.
+// pageText renders a page, with a hint at the command of the same name.
 func pageText(root *cobra.Command, page string) string {
 	source, _ := guide.Source(page)
 	text := strings.TrimSuffix(guide.Text(source, pageWidth), "\n")

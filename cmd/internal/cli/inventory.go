@@ -21,8 +21,8 @@ func inventoryShowCommand(a *app) *cobra.Command {
 		Use:   "show",
 		Short: "Show the inventory resolved: defaults filled in, rows and variables gone",
 		Long: `show prints the inventory as drover understands it: defaults filled in, variables
-replaced, one block for each machine of a for_each. As text it is an inventory
-again, but for secrets, which are never shown.`,
+replaced, one block for each machine of a for_each. The text output is a valid
+inventory, except for secrets, which are never shown.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
 			c, err := a.read()
@@ -40,9 +40,9 @@ func inventoryFmtCommand(a *app) *cobra.Command {
 	var check bool
 	c := &cobra.Command{
 		Use:   "fmt [DIR|FILE…]",
-		Short: "Give inventory files the one layout they have",
-		Long: `fmt rewrites inventory files (the arguments, else --inventory) in the one layout
-that inventories have, and prints the names of those it changed. Files in JSON
+		Short: "Rewrite inventory files in the canonical format",
+		Long: `fmt rewrites inventory files (the arguments, else --inventory) in the canonical
+format, and prints the names of those it changed. Files in JSON
 form, and files that do not parse, are left alone.`,
 		Args: args(cobra.ArbitraryArgs),
 		RunE: func(_ *cobra.Command, given []string) error {
@@ -88,8 +88,7 @@ func formatInventoryFile(a *app, paths []string, check bool) error {
 	return nil
 }
 
-// replace writes a file so that it is at all times the old or the new one, with
-// its mode and owner; behind a symbolic link it replaces the file, not the link.
+// replace overwrites a file atomically and keeps its mode and owner. It follows symbolic links.
 func replace(name string, content []byte) error {
 	path, err := filepath.EvalSymlinks(name)
 	if err != nil {

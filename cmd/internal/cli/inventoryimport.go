@@ -21,9 +21,9 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// puppetImport is one import: where from, where to, and whether to write.
+// puppetImport holds the flags of `drover inventory import puppetdb`.
 type puppetImport struct {
-	given  inventory.PuppetDB // by flags
+	given  inventory.PuppetDB // settings from flags
 	maxAge time.Duration
 	out    string
 	check  bool
@@ -34,52 +34,49 @@ func inventoryImportCommand(a *app) *cobra.Command {
 	var i puppetImport
 	c := &cobra.Command{
 		Use:   "puppetdb",
-		Short: "Write rows of the cluster's hosts that PuppetDB knows",
-		Long: `puppetdb asks PuppetDB which hosts are of the cluster and writes their rows into a
-file of its own in the inventory's directory (puppetdb.hcl). Which they are, and
-which of them are masters, their certificates say (pp_cluster, pp_role), which
-Puppet's authority has signed; address and failure domain are facts. It is told
-where PuppetDB is by a block of the inventory, or by flags:
+		Short: "Import the cluster's hosts from PuppetDB",
+		Long: `puppetdb queries PuppetDB for the cluster's hosts and writes a row for each into
+puppetdb.hcl in the inventory's directory. Cluster and role come from extensions of
+the hosts' Puppet certificates (pp_cluster, pp_role); address and failure domain come
+from facts. Configure it with flags, or with a block in the inventory:
 
   puppetdb {
     url = "https://puppetdb.example.net:8081"
 
-    # what follows is what holds without it
+    # the remaining values are the defaults
     cluster        = "prod1"               # pp_cluster; the cluster's name
     master_role    = "kube_master"         # pp_role
     node_role      = "kube_node"
     name           = "certname"            # its first part; or "hostname", the fact
     address        = "facts.networking.ip"
     failure_domain = "trusted.extensions.pp_zone" # else pp_datacenter
-    max_age        = "2h"                  # of facts that are believed
+    max_age        = "2h"                  # older facts are stale
     host_keys      = false                 # pin keys; true: ask for them each time
     ignore         = []                    # certnames to leave out
   }
 
-It shows to PuppetDB the certificate of this machine's Puppet agent, unless cert, key
-and ca name others, and asks by plain HTTP on this machine alone.
+It authenticates with the certificate of this machine's Puppet agent, unless cert, key
+and ca are set. Plain HTTP is allowed only to this machine.
 
-The same answer makes the same file, byte for byte. A host that has a row of your
-own gets none. A row stays, whatever becomes of its host: that it is away,
-deactivated, expired, stale or failing is told, and adds or removes nothing; a row
-goes when the inventory ignores its certname, or pins masters without it. Two hosts
-with one name or address are an error, and so is an answer without any host: then
-nothing is written.
+The output is deterministic. Hosts that you have defined yourself are skipped. A host
+that is missing, deactivated, expired, stale or failing is reported, but no row is added
+or removed because of that. A row is removed when the inventory ignores its certname, or
+pins masters without it. Nothing is written if two hosts share a name or an address, or
+if PuppetDB returns no hosts.
 
-Exit code 0: the file is as it should be; 2: it would change (--check); 65: what
-would be written is no valid inventory; 69, 77: PuppetDB does not answer, or one of
-the two does not trust the other.`,
+Exit code 0: the file is up to date; 2: it would change (--check); 65: the result
+would be an invalid inventory; 69: PuppetDB is unreachable; 77: authentication failed.`,
 		Example: "  drover inventory import puppetdb --check\n  drover -i /etc/drover inventory import puppetdb --url https://puppetdb.example.net:8081",
 		Args:    args(cobra.NoArgs),
 		RunE:    func(c *cobra.Command, _ []string) error { return importPuppetDB(c.Context(), a, &i) },
 	}
 	f := c.Flags()
 	f.StringVar(&i.given.URL, "url", "", "PuppetDB's `URL`, instead of the inventory's")
-	f.StringVar(&i.given.Cert, "cert", "", "`file` of the certificate to show (default: the Puppet agent's)")
+	f.StringVar(&i.given.Cert, "cert", "", "`file` of the client certificate (default: the Puppet agent's)")
 	f.StringVar(&i.given.Key, "key", "", "`file` of its key")
-	f.StringVar(&i.given.CA, "ca", "", "`file` of the authority that PuppetDB's certificate is of")
+	f.StringVar(&i.given.CA, "ca", "", "`file` of the CA that signed PuppetDB's certificate")
 	f.StringVar(&i.given.Cluster, "cluster", "", "pp_cluster of the hosts (default: the inventory's, else the cluster's name)")
-	f.DurationVar(&i.maxAge, "max-age", 0, "how old facts may be to be believed (default: the inventory's, else 2h)")
+	f.DurationVar(&i.maxAge, "max-age", 0, "age after which facts are stale (default: the inventory's, else 2h)")
 	f.StringVar(&i.out, "out", "", "`file` to write (default: puppetdb.hcl in the inventory's directory)")
 	f.BoolVar(&i.check, "check", false, "write nothing; exit with code 2 when the file would change")
 	outputFlag(c, &i.format)
@@ -87,27 +84,27 @@ the two does not trust the other.`,
 }
 
 func importPuppetDB(ctx context.Context, a *app, i *puppetImport) error {
-	if err := i.place(a.paths()); err != nil {
+	if err := i.chooseFile(a.paths()); err != nil {
 		return err
 	}
-	before, made, err := i.read()
+	before, generated, err := i.read()
 	if err != nil {
 		return err
 	}
 	o := a.options
 	o.Instead = map[string][]byte{i.out: nil}
-	byHand, problems := o.LoadPart(a.paths()...)
-	if byHand == nil {
+	manual, problems := o.LoadPart(a.paths()...)
+	if manual == nil {
 		return problems
 	}
-	for _, secret := range byHand.Secrets() {
+	for _, secret := range manual.Secrets() {
 		a.secrets.Hide(secret)
 	}
-	settings, err := i.settings(byHand)
+	settings, err := i.settings(manual)
 	if err != nil {
 		return err
 	}
-	found, err := provision.ImportPuppetDB(ctx, settings, byHand, made)
+	found, err := provision.ImportPuppetDB(ctx, settings, manual, generated)
 	if err != nil {
 		return err
 	}
@@ -132,9 +129,8 @@ func importPuppetDB(ctx context.Context, a *app, i *puppetImport) error {
 	return nil
 }
 
-// place settles which file is written. One that is no part of the inventory would be
-// written for nothing.
-func (i *puppetImport) place(paths []string) error {
+// chooseFile sets the output file. It rejects a file that the inventory would not load.
+func (i *puppetImport) chooseFile(paths []string) error {
 	if i.out == "" {
 		dir := paths[0]
 		if info, err := os.Stat(dir); err == nil && !info.IsDir() {
@@ -143,12 +139,12 @@ func (i *puppetImport) place(paths []string) error {
 		i.out = filepath.Join(dir, "puppetdb.hcl")
 	}
 	if !inventory.Holds(i.out, paths...) {
-		return usageError("%s would be no part of the inventory: give the directory with -i, or that file as well", i.out)
+		return usageError("%s would not be part of the inventory: give the directory with -i, or that file as well", i.out)
 	}
 	return nil
 }
 
-// read is the file as it is, with its rows; nil when there is none.
+// read returns the current content of the output file and its hosts; nil if it does not exist.
 func (i *puppetImport) read() ([]byte, []inventory.Host, error) {
 	text, err := os.ReadFile(i.out)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -157,11 +153,11 @@ func (i *puppetImport) read() ([]byte, []inventory.Host, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	made, err := inventory.ReadGenerated(i.out, text)
-	return text, made, err
+	generated, err := inventory.ReadGenerated(i.out, text)
+	return text, generated, err
 }
 
-// settings are the inventory's with the flags over them.
+// settings returns the inventory's PuppetDB settings, overridden by flags.
 func (i *puppetImport) settings(c *inventory.Cluster) (inventory.PuppetDB, error) {
 	s := c.PuppetDB
 	if s.URL == "" {
@@ -177,22 +173,22 @@ func (i *puppetImport) settings(c *inventory.Cluster) (inventory.PuppetDB, error
 		}
 	}
 	if i.maxAge < 0 || i.maxAge > 0 && i.maxAge < time.Second {
-		return s, usageError("--max-age %s: give a span of time such as 2h", i.maxAge)
+		return s, usageError("--max-age %s: give a duration such as 2h", i.maxAge)
 	}
 	if i.maxAge > 0 {
 		s.MaxAge = inventory.Seconds(i.maxAge / time.Second)
 	}
 	switch {
 	case s.URL == "":
-		return s, usageError("where PuppetDB is is not known: give --url, or the inventory a block: puppetdb { url = \"https://puppetdb.example.net:8081\" }")
+		return s, usageError("the URL of PuppetDB is not set: give --url, or add a block to the inventory: puppetdb { url = \"https://puppetdb.example.net:8081\" }")
 	case s.Cluster == "":
-		return s, usageError("which cluster's hosts are wanted is not known: give --cluster, or the inventory a cluster block")
+		return s, usageError("the cluster name is not set: give --cluster, or add a cluster block to the inventory")
 	}
 	return s, nil
 }
 
-// checkImported judges the inventory with the file as it would be. What is wrong because of the
-// file keeps it from being written; what else is wrong is told, as more may be to come.
+// checkImported validates the inventory with the new content of the output file. Errors in that
+// file prevent the write. Other errors are only warnings, because the inventory may be unfinished.
 func checkImported(a *app, o inventory.Options, out string) error {
 	_, problems := o.Load(a.paths()...)
 	wrong := slices.DeleteFunc(slices.Clone(problems), func(p diag.Problem) bool {
@@ -202,18 +198,18 @@ func checkImported(a *app, o inventory.Options, out string) error {
 		return wrong
 	}
 	if problems.HasErrors() {
-		var told []string
+		var messages []string
 		for _, p := range problems {
 			if p.Severity == diag.Error {
-				told = append(told, strings.TrimPrefix(p.Error(), "error: "))
+				messages = append(messages, strings.TrimPrefix(p.Error(), "error: "))
 			}
 		}
-		a.view.Warn("the inventory is not whole yet: %s", strings.Join(told, "; "))
+		a.view.Warn("the inventory is still incomplete: %s", strings.Join(messages, "; "))
 	}
 	return nil
 }
 
-// write replaces the file as a whole.
+// write replaces the output file atomically.
 func (i *puppetImport) write(before, after []byte) error {
 	if before != nil {
 		return replace(i.out, after)
@@ -221,7 +217,7 @@ func (i *puppetImport) write(before, after []byte) error {
 	return renameio.WriteFile(i.out, after, 0o644)
 }
 
-// comment is what the file says of itself.
+// comment returns the header of the generated file.
 func comment(cluster string) string {
 	return fmt.Sprintf(`The hosts of cluster %s in PuppetDB; `+"`drover inventory import puppetdb`"+` writes
 this file anew. To say something else of a host, give it a row in a file of your own,

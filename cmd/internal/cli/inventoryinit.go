@@ -18,19 +18,19 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
-// firstInventory is where a first inventory goes, and what it is made from.
+// firstInventory holds the arguments and flags of `drover inventory init`.
 type firstInventory struct {
 	provision.DraftRequest
-	out  string // "-" prints it
-	next string // how the next command names it
+	out  string // the output file; "-" is standard output
+	next string // the -i flag for the suggested next command
 }
 
 func inventoryInitCommand(a *app) *cobra.Command {
 	var i firstInventory
 	c := &cobra.Command{
 		Use:   "init HOST…",
-		Short: "Write a first inventory from what hosts say over SSH",
-		Long: `init asks hosts what they are and writes a first inventory of them: names, addresses,
+		Short: "Write a first inventory from facts gathered over SSH",
+		Long: `init gathers facts from hosts and writes a first inventory: names, addresses,
 masters and nodes, and two networks for pods and services that none of the hosts uses.
 Comments in the file say what to look at. Nothing on the hosts is changed.
 
@@ -61,10 +61,10 @@ Exit code 69: a host is unreachable; 77: a host refuses you, or its key is not k
 	f.StringVar(&i.Cluster, "name", "", "the cluster's `name` (default: the directory's)")
 	f.StringArrayVar(&i.Masters, "master", nil, "one of the hosts that is to be a master (repeatable)")
 	f.StringVar(&i.out, "out", "", "`file` to write, or - to print it (default: cluster.hcl in the inventory's directory)")
-	f.StringVar(&i.SSH.User, "user", "", "who to log in as (default: as ssh_config says)")
+	f.StringVar(&i.SSH.User, "user", "", "SSH user (default: as ssh_config says)")
 	f.IntVar(&i.SSH.Port, "port", 0, "sshd's port (default: as ssh_config says, else 22)")
 	f.StringVar(&i.SSH.IdentityFile, "identity-file", "", "`file` of the key to log in with")
-	f.StringVar(&i.SSH.Jump, "jump", "", "host to jump over, as in ops@bastion.example.net")
+	f.StringVar(&i.SSH.Jump, "jump", "", "SSH jump host, as in ops@bastion.example.net")
 	f.StringVar(&i.SSH.KnownHosts, "known-hosts", "", "`file` of known host keys, instead of ssh's own")
 	return c
 }
@@ -73,7 +73,7 @@ func initInventory(ctx context.Context, a *app, i *firstInventory) error {
 	if err := i.check(); err != nil {
 		return err
 	}
-	if err := i.place(a.paths()); err != nil {
+	if err := i.chooseFile(a.paths()); err != nil {
 		return err
 	}
 	a.keepLog()
@@ -82,8 +82,8 @@ func initInventory(ctx context.Context, a *app, i *firstInventory) error {
 			return err
 		}
 	}
-	d, away, err := provision.DraftInventory(ctx, i.DraftRequest, a.runOptions(nil))
-	if err := unanswered(ctx, a, "could not be asked", away); err != nil {
+	d, unreachable, err := provision.DraftInventory(ctx, i.DraftRequest, a.runOptions(nil))
+	if err := requireAllReached(ctx, a, "could not be asked", unreachable); err != nil {
 		return err
 	}
 	if err != nil {
@@ -95,7 +95,7 @@ func initInventory(ctx context.Context, a *app, i *firstInventory) error {
 	return writeFirst(a, i, d)
 }
 
-// check refuses what no host needs to be asked for.
+// check validates the arguments before any host is contacted, and makes paths absolute.
 func (i *firstInventory) check() error {
 	for n, h := range i.Hosts {
 		if user, name, ok := strings.Cut(h, "@"); ok {
@@ -109,21 +109,21 @@ func (i *firstInventory) check() error {
 		return usageError("%d masters survive no more losses than %d, as etcd needs more than half of its members: "+
 			"name one more or one less with --master", n, n-1)
 	}
-	for _, path := range []*string{&i.SSH.IdentityFile, &i.SSH.KnownHosts} { // the inventory would take it from its own directory
+	for _, path := range []*string{&i.SSH.IdentityFile, &i.SSH.KnownHosts} { // the inventory resolves relative paths against its own directory
 		if *path == "" || strings.HasPrefix(*path, "~") {
 			continue
 		}
-		whole, err := filepath.Abs(*path)
+		abs, err := filepath.Abs(*path)
 		if err != nil {
 			return err
 		}
-		*path = whole
+		*path = abs
 	}
 	return nil
 }
 
-// place settles which file is written, and what the cluster is called.
-func (i *firstInventory) place(paths []string) error {
+// chooseFile sets the output file and the cluster's default name.
+func (i *firstInventory) chooseFile(paths []string) error {
 	given := i.out != ""
 	i.next = "-i " + host.Quote(i.out) + " "
 	if !given {
@@ -139,11 +139,11 @@ func (i *firstInventory) place(paths []string) error {
 		}
 	}
 	if i.Cluster == "" {
-		whole, err := filepath.Abs(i.out)
+		abs, err := filepath.Abs(i.out)
 		if err != nil {
 			return err
 		}
-		i.Cluster = strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(filepath.Base(filepath.Dir(whole))))
+		i.Cluster = strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(filepath.Base(filepath.Dir(abs))))
 	}
 	if i.out == "-" {
 		return nil
@@ -157,7 +157,7 @@ func (i *firstInventory) place(paths []string) error {
 		return nil
 	}
 	dir := filepath.Dir(i.out)
-	if _, err := os.Stat(dir); err != nil { // it is still to be made
+	if _, err := os.Stat(dir); err != nil { // it will be created
 		return nil
 	}
 	if files, _ := inventory.Files(dir); len(files) > 0 {
@@ -166,21 +166,21 @@ func (i *firstInventory) place(paths []string) error {
 	return nil
 }
 
-// unanswered tells of hosts that did not answer; then nothing is written.
-func unanswered(ctx context.Context, a *app, what string, away map[string]error) error {
+// requireAllReached lists the hosts that did not answer, and returns an error if there are any.
+func requireAllReached(ctx context.Context, a *app, what string, unreachable map[string]error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if len(away) == 0 {
+	if len(unreachable) == 0 {
 		return nil
 	}
-	a.view.Away(what, away)
-	a.view.Note("nothing was written, as the inventory would be half true: mend this, or leave the host out and add it later")
-	return unreachableExitCode(away)
+	a.view.Away(what, unreachable)
+	a.view.Note("nothing was written, because the inventory would be incomplete: fix this, or leave the host out and add it later")
+	return unreachableExitCode(unreachable)
 }
 
-// tryInventory loads the inventory and logs in to the hosts by it, as every later command
-// does: with the names, the addresses and sudo that it says.
+// tryInventory loads the draft and logs in to the hosts with its names, addresses and sudo
+// settings, as later commands will.
 func tryInventory(ctx context.Context, a *app, i *firstInventory, d provision.Draft) error {
 	name := i.out
 	if name == "-" {
@@ -194,7 +194,7 @@ func tryInventory(ctx context.Context, a *app, i *firstInventory, d provision.Dr
 		return err
 	}
 	s := readiness.GatherFacts(ctx, c, a.runOptions(nil).Options)
-	return unanswered(ctx, a, "was reached, but not with the name, address and user that the inventory would have", s.Away)
+	return requireAllReached(ctx, a, "was reached, but not with the name, address and user that the inventory would have", s.Away)
 }
 
 func writeFirst(a *app, i *firstInventory, d provision.Draft) error {

@@ -161,7 +161,7 @@ func TestInventoryInitWithoutAHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.write(t, "config", "Host b\n  Port 1\n"+string(config)) // where nobody listens
-	const nothing = "nothing was written, as the inventory would be half true"
+	const nothing = "nothing was written, because the inventory would be incomplete"
 	code, stdout, stderr := s.drover(t, "inventory", "init", "a", "b")
 	if code != 69 || stdout != "" || !strings.Contains(stderr, nothing) ||
 		!strings.Contains(stderr, "warning: b could not be asked: b: unreachable while connecting") {

@@ -20,11 +20,11 @@ func kubeconfigCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "kubeconfig [FILE]",
 		Short: "Add the cluster to your kubeconfig, or print one",
-		Long: `kubeconfig makes you an administrator's certificate, good for a year, and adds the
+		Long: `kubeconfig issues an administrator's certificate, valid for a year, and adds the
 cluster to a kubeconfig file. The context has the cluster's name:
 
   drover kubeconfig        adds it to the file that kubectl reads
-  drover kubeconfig FILE   adds it to this file, which is made if need be
+  drover kubeconfig FILE   adds it to this file, which is created if necessary
   drover kubeconfig -      prints a kubeconfig of this cluster alone
 
 What it prints has a private key: keep it out of logs, and out of files that others read.
@@ -50,7 +50,7 @@ whose API server is ready. It is enough that one master answers.`,
 			if name == "" {
 				name = cluster.Name
 			}
-			// Before any host is asked: no certificate is made for a file that cannot be added to.
+			// Check the file first, so that no certificate is issued that cannot be stored.
 			file, err := kubeconfigFile(given, name)
 			if err != nil {
 				return err
@@ -77,7 +77,7 @@ whose API server is ready. It is enough that one master answers.`,
 	return c
 }
 
-// kubeconfigFile is the file to add to, or nil to print.
+// kubeconfigFile returns the file to merge into, or nil for standard output.
 func kubeconfigFile(given []string, name string) (*kubeconfig.File, error) {
 	switch {
 	case len(given) == 0:
@@ -92,8 +92,8 @@ func kubeconfigFile(given []string, name string) (*kubeconfig.File, error) {
 	return &f, f.Check()
 }
 
-// mergeKubeconfig adds the login to the file, and ends with a command that uses it. A file
-// that the user named has to be named to kubectl too.
+// mergeKubeconfig adds the login to the file and prints a kubectl command to try. named means that
+// the user chose the file, so kubectl needs --kubeconfig.
 func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfig.File, login kubeconfig.Login, named bool) error {
 	again, use := c.CommandPath(), "kubectl"
 	if named {
@@ -103,7 +103,7 @@ func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfig.File, login kubec
 	out, err := file.Merge(c.Context(), login)
 	if conflict := (*kubeconfig.ConflictError)(nil); errors.As(err, &conflict) {
 		return fmt.Errorf("%w\n  fix: `%s --context NAME` adds this cluster by another name; if the other is gone for good: `%s`",
-			err, again, forget(conflict))
+			err, again, deleteCommands(conflict))
 	}
 	if err != nil {
 		return err
@@ -118,15 +118,15 @@ func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfig.File, login kubec
 	}
 	a.view.Note(fmt.Sprintf(done, login.Name, file.Path, login.Until().Format("2006-01-02")))
 	a.view.Note(fmt.Sprintf("try it: %s --context %s get nodes", use, host.Quote(login.Name)))
-	if out, errs := fileBehind(a.streams.Out), fileBehind(a.streams.Err); out != nil && out.Size() == 0 && errs == nil {
+	if out, errs := redirectTarget(a.streams.Out), redirectTarget(a.streams.Err); out != nil && out.Size() == 0 && errs == nil {
 		a.view.Note(fmt.Sprintf("nothing is printed, so the file that takes the output stays empty: `%s -` prints a kubeconfig", c.CommandPath()))
 	}
 	return nil
 }
 
-// fileBehind is the regular file that takes an output, as with `drover kubeconfig > FILE`; nil when there is
-// none.
-func fileBehind(out io.Writer) fs.FileInfo {
+// redirectTarget returns the regular file that out is redirected to, as in `drover kubeconfig >
+// FILE`, or nil.
+func redirectTarget(out io.Writer) fs.FileInfo {
 	f, ok := out.(*os.File)
 	if !ok {
 		return nil
@@ -138,8 +138,8 @@ func fileBehind(out io.Writer) fs.FileInfo {
 	return info
 }
 
-// forget are the commands that remove what is in the way.
-func forget(e *kubeconfig.ConflictError) string {
+// deleteCommands returns the kubectl commands that delete the conflicting entries.
+func deleteCommands(e *kubeconfig.ConflictError) string {
 	var all []string
 	for _, c := range e.Conflicts {
 		all = append(all, fmt.Sprintf("kubectl --kubeconfig %s config delete-%s %s", host.Quote(e.File), c.Kind, host.Quote(e.Name)))

@@ -18,12 +18,12 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// keepLog begins the log of a run. That it cannot be kept is nothing to stop for.
+// keepLog opens the run log. A failure is only a warning.
 func (a *app) keepLog() {
 	if a.command == nil || a.log != nil {
 		return
 	}
-	files, _ := inventory.Files(a.paths()...) // what is wrong with them is told when they are read
+	files, _ := inventory.Files(a.paths()...) // errors are reported when the inventory is loaded
 	h := runlog.Header{
 		Command: strings.TrimPrefix(a.command.CommandPath(), a.command.Root().Name()+" "), Args: a.command.Flags().Args(), Flags: flagsGiven(a.command),
 		Inventory: files, InventorySHA256: runlog.Digest(files), Drover: ownVersion(), SudoUser: os.Getenv("SUDO_USER"), PID: os.Getpid(),
@@ -34,7 +34,7 @@ func (a *app) keepLog() {
 	h.Machine, _ = os.Hostname()
 	log, err := runlog.Open(h, runlog.Options{
 		Dir: a.logDir, Getenv: os.Getenv, Clean: a.secrets.Clean, Now: time.Now,
-		Trouble: func(err error) { a.view.Warn("the log of this run: %v", err) },
+		OnError: func(err error) { a.view.Warn("the log of this run: %v", err) },
 	})
 	if err != nil {
 		a.view.Warn("no log is kept of this run: %v: give another directory with --log-dir, or none", err)
@@ -46,8 +46,8 @@ func (a *app) keepLog() {
 	}
 }
 
-// flagsGiven are a call's flags as NAME=VALUE. Of a variable the value stays out:
-// it may be a password.
+// flagsGiven returns the flags of the command line as NAME=VALUE. It omits the values of variables,
+// which may be passwords.
 func flagsGiven(c *cobra.Command) []string {
 	var out []string
 	c.Flags().Visit(func(f *pflag.Flag) {
@@ -66,8 +66,8 @@ func flagsGiven(c *cobra.Command) []string {
 	return out
 }
 
-// runOptions are what every run over hosts is told; p, when there is one, shows the
-// first look at them.
+// runOptions returns the options for a command that contacts hosts. p shows the progress of
+// probing; it may be nil.
 func (a *app) runOptions(p *view.Progress) provision.Options {
 	o := provision.Options{Grace: a.deadline.grace, Cache: cacheDir()}
 	o.Command, o.SudoPassword = a.log.Command, a.sudoPassword
@@ -84,8 +84,7 @@ func (a *app) runOptions(p *view.Progress) provision.Options {
 	return o
 }
 
-// cacheDir is drover's directory for what can be fetched again, or "" where the user has
-// none.
+// cacheDir returns drover's cache directory, or "" if the user has none.
 func cacheDir() string {
 	dir, err := os.UserCacheDir()
 	if err != nil {
@@ -94,8 +93,8 @@ func cacheDir() string {
 	return filepath.Join(dir, "drover")
 }
 
-// looking begins to show the first look at hosts of an inventory.
-func (a *app) looking(c *inventory.Cluster, hosts []inventory.Host) *view.Progress {
+// probeProgress starts the progress display for probing hosts.
+func (a *app) probeProgress(c *inventory.Cluster, hosts []inventory.Host) *view.Progress {
 	var names []string
 	for _, h := range hosts {
 		if _, host := c.Host(h.Name); host { // else it is a BIG-IP
@@ -105,25 +104,25 @@ func (a *app) looking(c *inventory.Cluster, hosts []inventory.Host) *view.Progre
 	return a.view.Hosts("looked at", names)
 }
 
-// collectLess has memory collected less often where a look brings much.
-func collectLess(cluster *inventory.Cluster) {
+// tuneGC makes garbage collection less frequent for large fleets.
+func tuneGC(cluster *inventory.Cluster) {
 	if n := len(cluster.Hosts()); n > large {
 		debug.SetGCPercent(700)
 		debug.SetMemoryLimit(int64(n) << 19)
 	}
 }
 
-// large is from how many hosts on memory is collected less often: what a look at all
-// of them brings stays until the end, and to go through it again and again took a
-// fifth of a plan's processor time. Half a megabyte a host is more than a plan takes.
+// large is the number of hosts above which tuneGC applies. Probe results stay live until the end,
+// and scanning them repeatedly took a fifth of a plan's CPU time. The memory limit of 512 KiB per
+// host is more than a plan needs.
 const large = 256
 
 // helpLogs is a help topic.
 func helpLogs() *cobra.Command {
-	return &cobra.Command{Use: "logs", Short: "What drover tells while it works, and the logs it keeps", Long: `Data goes to standard output, messages and progress to standard error: live where
-that is a terminal, as plain lines elsewhere, on a terminal with TERM=dumb too. Of a
-run with many changes, plain lines tell once what is new on several hosts; JSON and the
-log that is kept have every change.
+	return &cobra.Command{Use: "logs", Short: "Progress messages and run logs", Long: `Data goes to standard output, messages and progress to standard error. Progress is
+updated in place on a terminal, and printed as plain lines elsewhere or with TERM=dumb.
+In a large run, plain lines report a change once for several hosts; JSON output and the
+run log contain every change.
 NO_COLOR takes the colors away.
 
 --log-format=json makes every line of standard error a JSON object:
@@ -131,17 +130,16 @@ NO_COLOR takes the colors away.
   schema_version  1; fields and kinds may be added within a version
   time            RFC 3339, UTC
   kind            of a change: started, waiting, done, failed, skipped (something
-                  it needs failed, or the run was stopped), left (now is no time
-                  to disturb it: too few others of its kind are well), cut (it
-                  was under way when the run was stopped; what became of it is
-                  not known);
+                  it needs failed, or the run was stopped), left (deferred:
+                  too few replicas are healthy), cut (interrupted when the run
+                  was stopped; its result is unknown);
                   of a host: host-started, host-done, host-failed;
                   of the run: stopping, note, warning, error, question
   host            the host it is about
   id, action      the change: host/kind:name, and create, update, restart, delete
   text            in words: why, what is waited for, what is done to the host
   error           what went wrong
-  took_ms         of what has ended
+  took_ms         the duration of a finished step
 
 A log of every run that works on hosts is kept in a directory that only you can
 read: $XDG_STATE_HOME/drover/runs, else ~/.local/state/drover/runs, else (root
@@ -152,15 +150,15 @@ newest of each command stay. Its lines are the events above, and:
            and inventory_sha256, drover, user, sudo_user, machine, pid
   command  what a host was asked to run: host, text, took_ms, exit or error, and
            how many bytes were sent and received
-  end      exit_code, took_ms; a log without it is of a run that was killed
+  end      exit_code, took_ms; a log without it means that the run was killed
 
 Secrets are in none of these.
 
-The first SIGINT (Ctrl-C) or SIGTERM starts nothing more and lets what is under
-way end, for up to 30 seconds; then drover says what is done, what was cut off and
-what is left, and exits with 130 or 143. A second one ends it at once. --deadline does
-the same when its time has come, so early that all of that is over by then.
+After the first SIGINT (Ctrl-C) or SIGTERM, drover starts no more changes and waits up
+to 30 seconds for running ones. It then lists the finished, interrupted and remaining
+changes, and exits with 130 or 143. A second signal ends it at once. --deadline stops a
+run in the same way, early enough to finish by the deadline.
 
-When whoever reads standard output goes away, a run that changes hosts goes on to its
-end, and its log keeps, as notes, what could not be written.`}
+If standard output is closed, a run that changes hosts continues, and writes the lost
+output to its log as notes.`}
 }

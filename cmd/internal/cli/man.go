@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra/doc"
 )
 
-// manCommand is for those who make packages of drover; --help does not list it.
+// manCommand is a hidden command that writes manual pages for packaging.
 func manCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:    "man DIR",
@@ -27,8 +27,8 @@ func manCommand(a *app) *cobra.Command {
 	}
 }
 
-// keepLayout indents tables and examples in help texts so far that Markdown, which manual
-// pages are made of, keeps their lines.
+// keepLayout indents the tables and examples of help texts as Markdown code blocks, because cobra
+// generates manual pages from Markdown.
 func keepLayout(c *cobra.Command) {
 	c.Long = strings.ReplaceAll(c.Long, "\n  ", "\n      ")
 	for _, inner := range c.Commands() {

@@ -10,17 +10,17 @@ import (
 	"github.com/droverctl/drover/cmd/internal/guide"
 )
 
-// wide is how wide the list of flags is, in columns.
-const wide = 100
+// flagsWidth is the column at which the list of flags is wrapped.
+const flagsWidth = 100
 
-// section is a group of commands in `drover --help`, in the order in which it names them.
+// section is a titled, ordered group of commands in `drover --help`.
 type section struct {
 	title    string
 	commands []string
 }
 
-// sections are in the order in which people need them. Commands that none names join the
-// last one.
+// sections returns the sections in the order of typical use. Unlisted commands go into the last
+// one.
 func sections() []section {
 	return []section{
 		{"Make a cluster, or change it, in this order:", []string{
@@ -28,12 +28,12 @@ func sections() []section {
 		}},
 		{"Look at a cluster:", []string{"status", "check", "capacity", "bgp", "facts", "history"}},
 		{"Change its hosts:", []string{"node", "upgrade", "reset"}},
-		{"Be prepared, and get out of trouble:", []string{"etcd", "lock"}},
+		{"Back up and recover:", []string{"etcd", "lock"}},
 		{"Other commands:", []string{"help", "completion", "version"}},
 	}
 }
 
-// arrange has the root's help show its commands in sections.
+// arrange makes `drover --help` list the commands in sections.
 func arrange(root *cobra.Command) {
 	all := sections()
 	for _, c := range root.Commands() { // sorted by name
@@ -44,7 +44,7 @@ func arrange(root *cobra.Command) {
 	}
 	usual := root.UsageFunc()
 	root.SetUsageFunc(func(c *cobra.Command) error {
-		if c != root { // cobra asks the root for all commands
+		if c != root { // subcommands inherit this function
 			return usual(c)
 		}
 		c.Print(overview(root, all))
@@ -52,7 +52,7 @@ func arrange(root *cobra.Command) {
 	})
 }
 
-// overview is what `drover --help` shows after its first lines.
+// overview returns the usage part of `drover --help`.
 func overview(root *cobra.Command, all []section) string {
 	var b strings.Builder
 	b.WriteString("Usage:\n  drover COMMAND [flags]\n")
@@ -64,7 +64,7 @@ func overview(root *cobra.Command, all []section) string {
 			}
 		}
 	}
-	fmt.Fprintf(&b, "\nFlags of all commands:\n%s", root.LocalFlags().FlagUsagesWrapped(wide))
+	fmt.Fprintf(&b, "\nFlags of all commands:\n%s", root.LocalFlags().FlagUsagesWrapped(flagsWidth))
 	var topicNames []string
 	for _, t := range topics(root) {
 		topicNames = append(topicNames, t.Name)

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// schemaCommand is a command below one that writes JSON.
+// schemaCommand prints the JSON schema of its parent command's output.
 func schemaCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",

@@ -41,8 +41,8 @@ func inspect(ctx context.Context, a *app, show func(*status.Observation) (health
 	if err != nil {
 		return err
 	}
-	progress := a.looking(cluster, cluster.Hosts())
-	collectLess(cluster)
+	progress := a.probeProgress(cluster, cluster.Hosts())
+	tuneGC(cluster)
 	client := provision.NewClient(cluster, a.runOptions(progress))
 	defer client.Close()
 	o, err := client.Inspect(ctx)

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
-// failOn is from which severity on a judgement is a failure.
+// failOn is the value of --fail-on: the lowest severity that causes a non-zero exit code.
 type failOn string
 
 const (
@@ -40,11 +40,11 @@ func validateCommand(a *app) *cobra.Command {
 	on := failOnError
 	c := &cobra.Command{
 		Use:   "validate [DIR|FILE…]",
-		Short: "Tell every mistake of an inventory, and whether the cluster can hold what it must",
-		Long: `validate reads an inventory (the arguments, else --inventory) and tells every
-mistake in it at once, each with its place and what to do. Then it judges
-capacity as far as the inventory alone can tell: addresses, quorum, failure
-domains, the BGP mesh and what the BIG-IPs hold. It touches no host.`,
+		Short: "Check an inventory for errors and for lack of capacity",
+		Long: `validate reads an inventory (the arguments, else --inventory) and reports all
+errors at once, each with its position and a fix. Then it runs the capacity
+checks that need only the inventory: addresses, quorum, failure domains, the BGP
+mesh and the limits of the BIG-IPs. It touches no host.`,
 		Example: "  drover validate examples/lab\n  drover validate -o json --fail-on=warn",
 		Args:    args(cobra.ArbitraryArgs),
 		RunE: func(_ *cobra.Command, given []string) error {
@@ -74,7 +74,7 @@ domains, the BGP mesh and what the BIG-IPs hold. It touches no host.`,
 	return c
 }
 
-// verdict is validate's exit code; what it judged was shown.
+// verdict returns the exit code of validate. The problems have already been shown.
 func verdict(v view.Validation, on failOn) error {
 	if v.Problems.HasErrors() {
 		return codeError{code: exitInventory}

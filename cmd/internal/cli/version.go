@@ -29,11 +29,11 @@ func versionCommand(a *app) *cobra.Command {
 // The linker sets these in a release: see .ci/release.
 var releaseVersion, releaseCommit, releaseDate string
 
-// unknown is what was not recorded when this binary was built. The Go command records no commit of a
-// tree without a .git directory: of an unpacked archive, or of a linked worktree.
+// unknown stands for missing build information. The go command records no commit for a tree without
+// a .git directory, such as an unpacked archive or a linked worktree.
 const unknown = "unknown"
 
-// ownBuild is what this binary was built from.
+// ownBuild returns the version and build information of this binary.
 func ownBuild() view.Version {
 	info, _ := debug.ReadBuildInfo()
 	v := builtFrom(info)
@@ -43,7 +43,7 @@ func ownBuild() view.Version {
 	return v
 }
 
-// builtFrom is what the Go command has built in; info may be nil.
+// builtFrom converts the go command's build information; info may be nil.
 func builtFrom(info *debug.BuildInfo) view.Version {
 	v := view.Version{
 		Version: unknown, Commit: unknown, Date: unknown,
@@ -68,7 +68,7 @@ func builtFrom(info *debug.BuildInfo) view.Version {
 
 func ownVersion() string { return ownBuild().Version }
 
-// helpExitCodes is a help topic: cobra shows commands that do nothing as such.
+// helpExitCodes is a help topic, which in cobra is a command without a Run function.
 func helpExitCodes() *cobra.Command {
 	var b strings.Builder
 	b.WriteString("drover ends with one of these codes; they keep their meaning:\n")

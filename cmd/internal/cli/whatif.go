@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
-// whatIfFlags are what is supposed of a cluster.
+// whatIfFlags are the flags of `drover capacity` that describe hypothetical changes.
 type whatIfFlags struct {
 	addNodes     int
 	like, grow   string
@@ -20,31 +20,31 @@ type whatIfFlags struct {
 
 func (w *whatIfFlags) add(c *cobra.Command) {
 	f := c.Flags()
-	f.IntVar(&w.addNodes, "add-nodes", 0, "suppose so many more kube-nodes; needs --like")
-	f.StringVar(&w.like, "like", "", "the kube-node that supposed ones are like, also where it is told how many can be added")
+	f.IntVar(&w.addNodes, "add-nodes", 0, "suppose this many additional kube-nodes; needs --like")
+	f.StringVar(&w.like, "like", "", "the kube-node that is the model for added nodes, and for the estimate of how many fit")
 	f.StringArrayVar(&w.remove, "remove", nil, "suppose that a host is removed; may be repeated")
 	f.StringArrayVar(&w.lose, "lose", nil, "suppose that all hosts of a failure domain are down; may be repeated")
 	f.StringArrayVar(&w.workloads, "workload", nil, "suppose a declared workload, as NAME=REPLICAS,CPU,MEMORY; may be repeated")
-	f.StringVar(&w.grow, "grow", "", "suppose so many times the pods that are declared and that run")
+	f.StringVar(&w.grow, "grow", "", "multiply the declared and running pods by this factor")
 }
 
-// most is how many nodes, and how many times the pods, are worth a thought.
-const most = 5000
+// maxWhatIf is the upper limit of --add-nodes and --grow.
+const maxWhatIf = 5000
 
 func (w *whatIfFlags) read(c *cobra.Command) (readiness.CapacityWhatIf, error) {
 	out := readiness.CapacityWhatIf{AddNodes: w.addNodes, Like: w.like, Remove: w.remove, Lose: w.lose}
 	if c.Flags().Changed("add-nodes") {
 		switch {
-		case w.addNodes < 1 || w.addNodes > most:
-			return out, usageError("--add-nodes %d: use 1 to %d", w.addNodes, most)
+		case w.addNodes < 1 || w.addNodes > maxWhatIf:
+			return out, usageError("--add-nodes %d: use 1 to %d", w.addNodes, maxWhatIf)
 		case w.like == "":
 			return out, usageError("--add-nodes needs --like HOST: a kube-node that the new ones are like")
 		}
 	}
 	if c.Flags().Changed("grow") {
 		n, err := strconv.ParseFloat(w.grow, 64)
-		if err != nil || math.IsNaN(n) || n <= 0 || n > most {
-			return out, usageError("--grow %q: use a number above 0 and up to %d, such as 1.5", w.grow, most)
+		if err != nil || math.IsNaN(n) || n <= 0 || n > maxWhatIf {
+			return out, usageError("--grow %q: use a number above 0 and up to %d, such as 1.5", w.grow, maxWhatIf)
 		}
 		out.Grow = n
 	}

@@ -1,3 +1,3 @@
-// Package kubeconfig puts a cluster into a kubeconfig file that holds others as well:
-// what is there stays, and what is not that cluster's is never overwritten.
+// Package kubeconfig merges a cluster's credentials into a kubeconfig file. It never overwrites
+// entries of other clusters.
 package kubeconfig

@@ -25,9 +25,9 @@ type File struct {
 	HasCurrent bool
 }
 
-// Default is the file of the user's own that has something of this name, so that a
-// login is renewed where it is, or else the one that `kubectl config` writes to:
-// of those in $KUBECONFIG the first that exists, or ~/.kube/config.
+// Default selects among the files that kubectl reads. It prefers one that already has an entry of
+// this name, so that a login is renewed in place. Otherwise it returns the file that `kubectl
+// config` writes: the first existing one in $KUBECONFIG, or ~/.kube/config.
 func Default(name string) (File, error) {
 	options := clientcmd.NewDefaultPathOptions()
 	file, found := File{Path: options.GetDefaultFilename()}, false
@@ -45,8 +45,7 @@ func Default(name string) (File, error) {
 	return file, nil
 }
 
-// Check is nil for a file that a login can be added to, as far as that can be told
-// before there is one.
+// Check returns an error if the file exists but is not a kubeconfig that Merge can rewrite.
 func (f File) Check() error {
 	_, err := read(f.Path)
 	return err
@@ -58,11 +57,11 @@ type Outcome struct {
 	Current bool // there was no current context, and now it is this one
 }
 
-// Merge adds a login to the file, or renews it there. The file need not exist. All else
-// in it stays, but for comments. It is locked as kubectl locks it, and replaced
-// atomically by one that only its owner can read. A *ConflictError says that the file has
-// something of the login's name that belongs to another cluster. After an error the file
-// is as it was.
+// Merge adds or renews a login, and creates the file if necessary. Other entries are preserved;
+// comments are not. It takes kubectl's lock and replaces the file atomically, with mode 0600.
+//
+// It returns a *ConflictError if an entry of the same name belongs to another cluster. After any
+// error the file is unchanged.
 func (f File) Merge(ctx context.Context, l Login) (Outcome, error) {
 	if err := os.MkdirAll(filepath.Dir(f.Path), 0o700); err != nil {
 		return Outcome{}, err
@@ -81,7 +80,7 @@ func (f File) Merge(ctx context.Context, l Login) (Outcome, error) {
 	}
 	out := Outcome{Renewed: config.Contexts[l.Name] != nil}
 	l.addTo(config)
-	// Where there are others, somebody may have unset it on purpose.
+	// If there are other contexts, the user may have unset the current one on purpose.
 	if config.CurrentContext == "" && !f.HasCurrent && len(config.Contexts) == 1 {
 		config.CurrentContext, out.Current = l.Name, true
 	}
@@ -103,7 +102,7 @@ func read(path string) (*api.Config, error) {
 		return api.NewConfig(), nil
 	}
 	if err == nil && !info.Mode().IsRegular() {
-		err = fmt.Errorf("%s is no regular file", path)
+		err = fmt.Errorf("%s is not a regular file", path)
 	}
 	var content []byte
 	if err == nil {
@@ -113,7 +112,7 @@ func read(path string) (*api.Config, error) {
 		return nil, fmt.Errorf("the kubeconfig cannot be read: %w", err)
 	}
 	config, err := clientcmd.Load(content)
-	if err != nil { // of what is there twice it lists all, with keys and tokens
+	if err != nil { // the error for a duplicate name lists all entries, with keys and tokens
 		what, _, _ := strings.Cut(err.Error(), " in list: ")
 		err = errors.New(what)
 	}
@@ -121,15 +120,15 @@ func read(path string) (*api.Config, error) {
 		err = yaml.UnmarshalStrict(content, &v1.Config{})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is no kubeconfig that can be added to: correct it, or name another file: %w", path, err)
+		return nil, fmt.Errorf("%s is not a kubeconfig that can be added to: correct it, or name another file: %w", path, err)
 	}
 	return config, nil
 }
 
-// lockLimit is how long another program may hold a file.
+// lockLimit is how long to wait for another program's lock.
 const lockLimit = 5 * time.Second
 
-// lock keeps kubectl, and what else uses its lock, from writing the file.
+// lock takes the lock file that kubectl and client-go use.
 func lock(ctx context.Context, path string) (unlock func(), err error) {
 	name := path + ".lock"
 	again, limit := time.NewTicker(50*time.Millisecond), time.NewTimer(lockLimit)
@@ -154,8 +153,7 @@ func lock(ctx context.Context, path string) (unlock func(), err error) {
 	}
 }
 
-// replace writes a file anew, readable by its owner alone. A symbolic link stays, and what
-// it leads to is replaced.
+// replace overwrites a file atomically with mode 0600. It follows symbolic links.
 func replace(path string, content []byte) error {
 	path, err := resolve(path)
 	if err != nil {
@@ -183,20 +181,20 @@ func replace(path string, content []byte) error {
 	return f.CloseAtomicallyReplace()
 }
 
-// mostLinks is how many links a path may go through, as for Linux itself.
-const mostLinks = 40
+// maxLinks is Linux's limit of symbolic links in a path.
+const maxLinks = 40
 
 // resolve follows symbolic links, also to a file that does not exist yet.
 func resolve(path string) (string, error) {
-	for range mostLinks {
+	for range maxLinks {
 		to, err := os.Readlink(path)
-		if errors.Is(err, syscall.EINVAL) || errors.Is(err, fs.ErrNotExist) { // it is no link
+		if errors.Is(err, syscall.EINVAL) || errors.Is(err, fs.ErrNotExist) { // not a link
 			return path, nil
 		}
 		if err != nil {
 			return "", err
 		}
-		if !filepath.IsAbs(to) { // to where the directory really is
+		if !filepath.IsAbs(to) { // relative to the link's real directory
 			dir, err := filepath.EvalSymlinks(filepath.Dir(path))
 			if err != nil {
 				return "", err

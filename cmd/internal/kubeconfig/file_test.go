@@ -213,7 +213,7 @@ func TestMergeRefuses(t *testing.T) {
 		{"work", others, "cluster context", "ca.crt: no such file"},
 		{"me", others, "user", "its certificate is not known (there is none)"},
 		{"prod", "clusterz: []\n", "", `unknown field "clusterz"`},
-		{"prod", "clusters: 7\n", "", "is no kubeconfig that can be added to"},
+		{"prod", "clusters: 7\n", "", "is not a kubeconfig that can be added to"},
 	} {
 		write(t, path, c.content)
 		_, err := f.Merge(t.Context(), newAuthority(t, newKey(t)).login(t, c.name, "https://two"))

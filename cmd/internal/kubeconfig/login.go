@@ -15,8 +15,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd/api"
 )
 
-// Login is one cluster and one user of it, with the name that both have in a
-// kubeconfig, and the context of the two. It holds a secret, and prints as its name.
+// Login is a cluster, a user and a context of a kubeconfig, all with the same name. It contains a
+// private key, so it prints as its name only.
 type Login struct {
 	Name    string
 	cluster *api.Cluster
@@ -25,7 +25,7 @@ type Login struct {
 	until   time.Time
 }
 
-// NewLogin takes the only cluster and the only user of a kubeconfig that embeds their
+// NewLogin parses a kubeconfig with exactly one cluster and one user, both with embedded
 // certificates.
 func NewLogin(name string, content []byte) (Login, error) {
 	config, err := clientcmd.Load(content)
@@ -53,10 +53,10 @@ func NewLogin(name string, content []byte) (Login, error) {
 	return l, nil
 }
 
-// Until is when the user's certificate ends.
+// Until returns when the user's certificate expires.
 func (l Login) Until() time.Time { return l.until }
 
-// File is the login as a kubeconfig of its own.
+// File returns a kubeconfig that contains only this login.
 func (l Login) File() ([]byte, error) {
 	config := api.NewConfig()
 	l.addTo(config)
@@ -64,14 +64,14 @@ func (l Login) File() ([]byte, error) {
 	return clientcmd.Write(*config)
 }
 
-// String tells no secret.
+// String returns the name.
 func (l Login) String() string { return l.Name }
 
-// Format answers every verb like String.
+// Format prints the name for every verb, so that %#v cannot reveal the key.
 func (l Login) Format(f fmt.State, _ rune) { fmt.Fprint(f, l.Name) }
 
-// ConflictError says that a file has entries of a login's name that are not provably of
-// the login's cluster.
+// ConflictError means that a file has entries with the login's name that may belong to another
+// cluster.
 type ConflictError struct {
 	File, Name string
 	Conflicts  []Conflict // at least one
@@ -80,7 +80,7 @@ type ConflictError struct {
 // Conflict is one such entry.
 type Conflict struct {
 	Kind string // cluster, user or context
-	Why  string // completes a sentence about it
+	Why  string // a predicate, such as "has another CA"
 }
 
 func (e *ConflictError) Error() string {
@@ -91,17 +91,17 @@ func (e *ConflictError) Error() string {
 	return fmt.Sprintf("%s was not changed: %s", e.File, strings.Join(all, ", and "))
 }
 
-// conflicts are the entries of the login's name in a config that are not its cluster's.
-// The config's file is in dir.
+// conflicts returns the entries with the login's name that may belong to another cluster. Relative
+// paths in config are resolved against dir.
 func (l Login) conflicts(config *api.Config, dir string) []Conflict {
 	var found []Conflict
 	if cluster := config.Clusters[l.Name]; cluster != nil {
-		if why := l.notCluster(cluster, dir); why != "" {
+		if why := l.clusterConflict(cluster, dir); why != "" {
 			found = append(found, Conflict{"cluster", why})
 		}
 	}
 	if user := config.AuthInfos[l.Name]; user != nil {
-		if why := l.notUser(user, dir); why != "" {
+		if why := l.userConflict(user, dir); why != "" {
 			found = append(found, Conflict{"user", why})
 		}
 	}
@@ -111,8 +111,8 @@ func (l Login) conflicts(config *api.Config, dir string) []Conflict {
 	return found
 }
 
-// addTo adds the login to a config. Of entries that are there, only the address and the
-// certificates are replaced: a namespace or a proxy stays.
+// addTo adds the login to a config. In existing entries it replaces only the server and the
+// credentials, and keeps settings such as the namespace or a proxy.
 func (l Login) addTo(config *api.Config) {
 	cluster, user, context := config.Clusters[l.Name], config.AuthInfos[l.Name], config.Contexts[l.Name]
 	if cluster == nil {
@@ -124,7 +124,7 @@ func (l Login) addTo(config *api.Config) {
 	if context == nil {
 		context = api.NewContext()
 	}
-	if cluster.TLSServerName == "" { // with it, the address is the user's own, as of a tunnel
+	if cluster.TLSServerName == "" { // otherwise the user chose the address, for example for a tunnel
 		cluster.Server = l.cluster.Server
 	}
 	cluster.CertificateAuthority, cluster.CertificateAuthorityData = "", l.cluster.CertificateAuthorityData
@@ -134,9 +134,9 @@ func (l Login) addTo(config *api.Config) {
 	config.Clusters[l.Name], config.AuthInfos[l.Name], config.Contexts[l.Name] = cluster, user, context
 }
 
-// notCluster is why a cluster is not the login's, or empty. The CA's key is compared: a CA
-// that was renewed has another certificate.
-func (l Login) notCluster(c *api.Cluster, dir string) string {
+// clusterConflict returns why c may be another cluster, or "". It compares the CA's public key,
+// because a renewed CA has a new certificate.
+func (l Login) clusterConflict(c *api.Cluster, dir string) string {
 	cas, err := load(c.CertificateAuthorityData, c.CertificateAuthority, dir)
 	if err != nil {
 		return fmt.Sprintf("may be another one: its CA is not known (%v)", err)
@@ -149,9 +149,8 @@ func (l Login) notCluster(c *api.Cluster, dir string) string {
 	return "has another CA"
 }
 
-// notUser is why a user is not of the login's cluster, or empty. A certificate that has
-// expired is still the cluster's.
-func (l Login) notUser(u *api.AuthInfo, dir string) string {
+// userConflict returns why u may belong to another cluster, or "". Expiry is not a conflict.
+func (l Login) userConflict(u *api.AuthInfo, dir string) string {
 	certs, err := load(u.ClientCertificateData, u.ClientCertificate, dir)
 	if err != nil {
 		return fmt.Sprintf("may be of another cluster: its certificate is not known (%v)", err)
@@ -162,7 +161,7 @@ func (l Login) notUser(u *api.AuthInfo, dir string) string {
 	return ""
 }
 
-// load reads certificates that are embedded, or in a file named from dir.
+// load parses embedded certificates or, if there are none, reads file relative to dir.
 func load(data []byte, file, dir string) ([]*x509.Certificate, error) {
 	if len(data) == 0 && file != "" {
 		if !filepath.IsAbs(file) {
@@ -176,7 +175,7 @@ func load(data []byte, file, dir string) ([]*x509.Certificate, error) {
 	return certificates(data)
 }
 
-// certificates reads PEM; there is at least one without an error.
+// certificates parses PEM. It returns at least one certificate, or an error.
 func certificates(text []byte) ([]*x509.Certificate, error) {
 	var out []*x509.Certificate
 	for {

@@ -1,4 +1,3 @@
-// Package redact is the last line before text leaves drover for a log or a
-// screen. What makes text keeps secrets out of it by itself; this takes out what
-// came in all the same, as when a host repeats its input in an error.
+// Package redact removes secrets from text just before it is logged or shown. It is a safety net:
+// code must keep secrets out of its messages, but a host may echo its input in an error.
 package redact

@@ -12,17 +12,17 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// mask stands where a secret stood, as it does in errors.
+// mask replaces a secret.
 const mask = "***"
 
-// Cleaner knows secrets by their values and by their looks. The zero value knows
-// looks only. It may be used by many goroutines.
+// Cleaner redacts secrets by value and by pattern. The zero value uses only patterns. It is safe
+// for concurrent use.
 type Cleaner struct {
 	mu     sync.RWMutex
 	values []string // the longest first
 }
 
-// Hide teaches it a secret, also in the forms in which errors and shells write it.
+// Hide registers a secret, including its Go-quoted, shell-quoted and base64 forms.
 func (c *Cleaner) Hide(secret string) {
 	if secret == "" {
 		return
@@ -32,7 +32,7 @@ func (c *Cleaner) Hide(secret string) {
 		secret, quoted[1 : len(quoted)-1], strings.ReplaceAll(secret, "'", `'\''`), strings.Trim(host.Quote(secret), "'"),
 		base64.StdEncoding.EncodeToString([]byte(secret)),
 	}
-	// Of a text of several lines, output may hold one.
+	// Output may contain a single line of a multi-line secret.
 	for line := range strings.Lines(secret) {
 		if line = strings.TrimSpace(line); len(line) >= shortestLine {
 			forms = append(forms, line)
@@ -45,13 +45,13 @@ func (c *Cleaner) Hide(secret string) {
 	c.values = slices.Compact(c.values)
 }
 
-// shortestLine is how long a line of a secret must be to be a secret itself: a
-// closing brace is none.
+// shortestLine is the minimum length of a line that is redacted on its own. It exempts lines such
+// as a closing brace.
 const shortestLine = 8
 
-// looks are those of the secrets that drover makes, which no inventory knows:
-// private keys, join tokens, keys of 32 bytes in base64.
-var looks = []*regexp.Regexp{
+// patterns match the secrets that drover generates, which are not in the inventory: private keys,
+// bootstrap tokens and 32-byte keys in base64.
+var patterns = []*regexp.Regexp{
 	regexp.MustCompile(`(?s)-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----.*?(-----END [A-Z0-9 ]*PRIVATE KEY-----|$)`),
 	regexp.MustCompile(`\b[a-z0-9]{6}\.[a-z0-9]{16}\b`),
 	regexp.MustCompile(`[A-Za-z0-9+/]{43}=`),
@@ -62,18 +62,18 @@ var (
 	hex  = regexp.MustCompile(`^[0-9a-f]*$`)
 )
 
-// Clean is text without secrets.
+// Clean returns text with all secrets masked.
 func (c *Cleaner) Clean(text string) string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, v := range c.values {
 		text = strings.ReplaceAll(text, v, mask)
 	}
-	for _, l := range looks {
+	for _, l := range patterns {
 		text = l.ReplaceAllString(text, mask)
 	}
-	// A line of a key without its beginning and end. Digests are of the same
-	// letters, and so are public keys in SSH's form, which begin with a length.
+	// Long base64 may be a line of a PEM key. Hex digests and SSH public keys, which start with
+	// AAAA, use the same alphabet but are not secret.
 	return long.ReplaceAllStringFunc(text, func(s string) string {
 		if hex.MatchString(s) || strings.HasPrefix(s, "AAAA") {
 			return s

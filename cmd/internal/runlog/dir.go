@@ -13,21 +13,21 @@ import (
 	"time"
 )
 
-// None is the directory's name that switches logs off.
+// None is the value of Options.Dir that disables the log.
 const None = "none"
 
-// Keep is how many logs of each command are kept: what looks every few minutes is
-// not to push out what changed something.
+// Keep is how many logs are kept for each command. The limit is per command so that frequent checks
+// do not displace the logs of runs that changed something.
 const Keep = 50
 
-// Dir is where logs go unless the operator says otherwise.
+// Dir returns the default log directory.
 func Dir(getenv func(string) string) (string, error) {
-	if state := getenv("XDG_STATE_HOME"); filepath.IsAbs(state) { // its specification ignores others
+	if state := getenv("XDG_STATE_HOME"); filepath.IsAbs(state) { // the XDG specification ignores relative paths
 		return filepath.Join(state, "drover", "runs"), nil
 	}
 	home := getenv("HOME")
 	if home == "" && os.Geteuid() == 0 {
-		return "/var/log/drover", nil // as Puppet runs things
+		return "/var/log/drover", nil // Puppet runs commands as root without $HOME
 	}
 	if home == "" {
 		u, err := user.Current()
@@ -39,8 +39,8 @@ func Dir(getenv func(string) string) (string, error) {
 	return filepath.Join(home, ".local", "state", "drover", "runs"), nil
 }
 
-// prepare makes the directory. One that is drover's own is nobody else's to read;
-// one that the operator names is theirs, and stays as it is when it is there.
+// prepare creates the directory. The default one (own) always gets mode 0700; an existing directory
+// that the operator chose keeps its mode.
 func prepare(dir string, own bool) error {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err
@@ -53,7 +53,7 @@ func prepare(dir string, own bool) error {
 		return err
 	}
 	if !info.IsDir() {
-		return fmt.Errorf("%s is no directory", dir)
+		return fmt.Errorf("%s is not a directory", dir)
 	}
 	if own && info.Mode().Perm() != 0o700 {
 		return os.Chmod(dir, 0o700) //nolint:gosec // a directory
@@ -61,15 +61,14 @@ func prepare(dir string, own bool) error {
 	return nil
 }
 
-// fileName is a log's: by time in a listing, and unlike that of a run which begins
-// at the same moment.
+// fileName returns a name that sorts by time and is unique among concurrent runs.
 func fileName(at time.Time, command string) string {
 	return fmt.Sprintf("%s-%d-%s.jsonl", at.UTC().Format("20060102T150405.000Z"), os.Getpid(), command)
 }
 
-var ours = regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-\d+-([a-z-]+)\.jsonl$`)
+var logName = regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-\d+-([a-z-]+)\.jsonl$`)
 
-// prune removes all but the newest logs of a command, and nothing that is no log.
+// prune removes all but the newest logs of a command. It leaves other files alone.
 func prune(dir, command string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -77,7 +76,7 @@ func prune(dir, command string) error {
 	}
 	var names []string
 	for _, e := range entries {
-		if m := ours.FindStringSubmatch(e.Name()); m != nil && m[1] == command && e.Type().IsRegular() {
+		if m := logName.FindStringSubmatch(e.Name()); m != nil && m[1] == command && e.Type().IsRegular() {
 			names = append(names, e.Name())
 		}
 	}

@@ -1,5 +1,4 @@
-// Package runlog keeps a file for each run: JSON lines, of which the first says
-// what was run on what, then every event and every command that a host was asked
-// to run, and the last how it ended. A log without that last line is of a run that
-// was killed: each line is written at once, and whole.
+// Package runlog writes a JSON Lines file for each run: a header, every event, every command sent
+// to a host, and the exit code. Lines are written whole and unbuffered, so a log without the exit
+// code belongs to a run that was killed.
 package runlog

@@ -13,12 +13,12 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// Header is what was run, on what, by whom.
+// Header is the first line of a log: the command, its inventory and its user.
 type Header struct {
 	Command string   `json:"command"`         // "apply", "bgp status"
 	Args    []string `json:"args,omitempty"`  // without flags
-	Flags   []string `json:"flags,omitempty"` // those given, NAME=VALUE; of variables only the names
-	// Inventory and InventorySHA256 are its files, and a digest of them.
+	Flags   []string `json:"flags,omitempty"` // NAME=VALUE; variables without their values
+	// Inventory lists the inventory's files; InventorySHA256 is their Digest.
 	Inventory       []string `json:"inventory,omitempty"`
 	InventorySHA256 string   `json:"inventory_sha256,omitempty"`
 	Drover          string   `json:"drover"` // version
@@ -28,8 +28,8 @@ type Header struct {
 	PID             int      `json:"pid"`
 }
 
-// Digest is of files: of their names without directories and their contents. A
-// file that cannot be read counts as one that says so.
+// Digest hashes the base names and contents of files. An unreadable file is hashed as the word
+// "unreadable".
 func Digest(files []string) string {
 	sum := sha256.New()
 	for _, name := range files {
@@ -43,19 +43,19 @@ func Digest(files []string) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// Options are where and how a log is kept.
+// Options configure a log.
 type Options struct {
 	Dir string // "" is the default
-	// Getenv is the environment.
+	// Getenv reads an environment variable.
 	Getenv func(string) string
-	// Clean takes secrets out of all text.
+	// Clean redacts secrets.
 	Clean func(string) string
-	// Trouble is told, once, when the log cannot be written any more.
-	Trouble func(error)
+	// OnError is called when old logs cannot be removed, and once when writing fails.
+	OnError func(error)
 	Now     func() time.Time
 }
 
-// Log is the log of one run. A nil Log keeps nothing. It is a report.Sink.
+// Log is the log of one run, and a report.Sink. A nil Log discards everything.
 type Log struct {
 	o     Options
 	path  string
@@ -67,7 +67,7 @@ type Log struct {
 
 var _ report.Sink = (*Log)(nil)
 
-// Open begins a log. An error leaves no log, and is nothing to stop for.
+// Open creates a log. After an error the caller can continue with the nil Log.
 func Open(h Header, o Options) (*Log, error) {
 	if o.Dir == None {
 		return nil, nil
@@ -92,7 +92,7 @@ func Open(h Header, o Options) (*Log, error) {
 	}
 	l.begin(h)
 	if err := prune(dir, command); err != nil {
-		o.Trouble(fmt.Errorf("old logs stay: %w", err))
+		o.OnError(fmt.Errorf("cannot remove old logs: %w", err))
 	}
 	return l, nil
 }
@@ -109,7 +109,7 @@ func (l *Log) begin(h Header) {
 	}{report.NewLine(l.start, "run"), h}))
 }
 
-// Path is where the log is, "" when there is none.
+// Path returns the log's file name, or "" for a nil Log.
 func (l *Log) Path() string {
 	if l == nil {
 		return ""
@@ -117,21 +117,21 @@ func (l *Log) Path() string {
 	return l.path
 }
 
-// Event keeps an event.
+// Event logs an event.
 func (l *Log) Event(e report.Event) {
 	if l != nil {
 		l.write(e.JSON(l.o.Clean))
 	}
 }
 
-// Command keeps a command that a host was asked to run.
+// Command logs a command that was sent to a host.
 func (l *Log) Command(c report.Command) {
 	if l != nil {
 		l.write(c.JSON(l.o.Clean))
 	}
 }
 
-// End ends the log with the exit code.
+// End logs the exit code and closes the file.
 func (l *Log) End(code int) {
 	if l == nil {
 		return
@@ -150,14 +150,14 @@ func (l *Log) End(code int) {
 	err := l.file.Close()
 	l.file = nil
 	if err != nil {
-		l.o.Trouble(fmt.Errorf("%s is not complete: %w", l.path, err))
+		l.o.OnError(fmt.Errorf("%s is not complete: %w", l.path, err))
 	}
 }
 
-// write writes a line whole, or gives the log up.
+// write appends a line. The first failure closes the log.
 func (l *Log) write(line []byte) {
-	if err := l.try(line); err != nil { // told without the lock: it may come back as a warning to keep
-		l.o.Trouble(fmt.Errorf("%s is not complete: %w", l.path, err))
+	if err := l.try(line); err != nil { // call OnError without the lock: it may log a warning
+		l.o.OnError(fmt.Errorf("%s is not complete: %w", l.path, err))
 	}
 }
 

@@ -23,7 +23,7 @@ func options(t *testing.T, dir string) Options {
 	return Options{
 		Dir: dir, Getenv: func(string) string { return "" },
 		Clean:   func(s string) string { return strings.ReplaceAll(s, "s3cret", "***") },
-		Trouble: func(err error) { t.Error(err) },
+		OnError: func(err error) { t.Error(err) },
 		Now:     func() time.Time { now = now.Add(time.Second); return now },
 	}
 }
@@ -180,7 +180,7 @@ func TestALogThatCannotBeWrittenIsGivenUp(t *testing.T) {
 	o := options(t, "")
 	var told []error
 	l := &Log{o: o, path: "the.jsonl", file: full}
-	l.o.Trouble = func(err error) {
+	l.o.OnError = func(err error) {
 		told = append(told, err)
 		l.Event(report.Event{Kind: report.Warning}) // what is told is an event, too
 	}

@@ -1,5 +1,4 @@
-// Package redacttest searches what tests recorded for secrets, in all the forms in
-// which programs write them.
+// Package redacttest searches test output for secrets, in all common encodings.
 package redacttest
 
 import (
@@ -16,17 +15,17 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// forms are the ways in which a secret could be written.
+// forms returns the encodings of a secret.
 func forms(secret string) []string {
-	asJSON, _ := json.Marshal(secret) // a string can be
+	asJSON, _ := json.Marshal(secret) // cannot fail for a string
 	all := []string{
 		secret, hex.EncodeToString([]byte(secret)), strings.ToUpper(hex.EncodeToString([]byte(secret))),
 		url.QueryEscape(secret), url.PathEscape(secret),
 		strings.Trim(strconv.Quote(secret), `"`), strings.Trim(string(asJSON), `"`),
 		strings.Trim(host.Quote(secret), "'"), strings.ReplaceAll(secret, "'", `'\''`), strings.ReplaceAll(secret, "'", `'"'"'`),
 	}
-	// In base64 a text looks one of three ways, by where in the whole it begins; its
-	// first and last letters tell of its neighbors, too.
+	// A substring has three base64 encodings, depending on its offset. The first and last
+	// characters also depend on the adjacent bytes, so they are cut off.
 	for skip := range 3 {
 		for _, alphabet := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {
 			text := alphabet.EncodeToString([]byte(strings.Repeat("x", skip) + secret))
@@ -37,12 +36,12 @@ func forms(secret string) []string {
 	return slices.Compact(all)
 }
 
-// Hunt is a search for secrets. The zero value knows none.
+// Hunt is a set of secrets to search for. The zero value is empty.
 type Hunt struct {
-	forms map[string]string // to what they are of
+	forms map[string]string // encoded secret → its description
 }
 
-// Add has a secret searched for.
+// Add registers a secret; what describes it in findings.
 func (h *Hunt) Add(what, secret string) {
 	if h.forms == nil {
 		h.forms = map[string]string{}
@@ -52,8 +51,7 @@ func (h *Hunt) Add(what, secret string) {
 	}
 }
 
-// AddKeys has the private keys of a text searched for, by each line that holds
-// nothing but the secret, and returns how many lines that were.
+// AddKeys registers the KeyLines of text and returns their number.
 func (h *Hunt) AddKeys(what, text string) int {
 	lines := KeyLines(text)
 	for _, line := range lines {
@@ -64,9 +62,9 @@ func (h *Hunt) AddKeys(what, text string) int {
 
 var keys = regexp.MustCompile(`(?s)-----BEGIN ([A-Z ]*)PRIVATE KEY-----\n(.*?)-----END`)
 
-// KeyLines are the lines of the private keys in a text that hold secrets. Of an
-// elliptic key that is the first, or in PKCS #8, as of other keys, all but the last:
-// what follows is the public half, which others have, too.
+// KeyLines returns the lines of the PEM private keys in text that hold secret material: the first
+// line of a SEC 1 EC key, and all but the last line of other keys. The remaining lines may hold the
+// public key, which also appears elsewhere.
 func KeyLines(text string) (lines []string) {
 	for _, m := range keys.FindAllStringSubmatch(text, -1) {
 		of := strings.Fields(m[2])
@@ -79,10 +77,10 @@ func KeyLines(text string) (lines []string) {
 	return lines
 }
 
-// Size is how many forms of secrets are searched for.
+// Size returns the number of encoded secrets.
 func (h *Hunt) Size() int { return len(h.forms) }
 
-// In tells what of them a text holds. A private key is one, whoever made it.
+// In describes each registered secret that text contains. It also reports any PEM private key.
 func (h *Hunt) In(text string) []string {
 	var found []string
 	for f, what := range h.forms {
