@@ -113,9 +113,13 @@ func (w *rendering) isAsAssumed() bool {
 // inputs returns the inputs of package desired.
 func (w *rendering) inputs(away map[string]error) desired.Inputs {
 	in := desired.Inputs{
-		Cluster: w.Scope.Remaining(w.Cluster), Bundle: w.bundle, Kept: w.Kept, Joining: w.Joining, StaleLearners: w.StaleLearners, Now: w.client.options.Now,
+		Cluster: w.Scope.Remaining(w.Cluster), Bundle: w.bundle, Kept: w.Kept,
+		Joins:      desired.Joins{Joining: w.Joining, StaleLearners: w.StaleLearners},
+		Now:        w.client.options.Now,
 		NewCluster: func() bool { return w.State.Phase != identity.Existing },
-		Away:       func(name string) bool { return away[name] != nil }, Rendered: &w.rendered, Verify: w.client.options.Verify, Run: w.client.runID,
+		Away:       func(name string) bool { return away[name] != nil }, Rendered: &w.rendered,
+		Releases: desired.Releases{Verify: w.client.options.Verify},
+		Run:      w.client.runID,
 	}
 	if away != nil { // after the probes
 		in.Machine = func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory }

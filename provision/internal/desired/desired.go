@@ -37,30 +37,28 @@ type Inputs struct {
 	// It is only called when resources are applied, because it may not be known before.
 	NewCluster func() bool
 	Kept       Kept
-	// Joining are the masters that join an existing etcd cluster, in order.
-	Joining []identity.Joiner
-	// StaleLearners are learners that never started and never will. They are removed before a master
-	// joins.
-	StaleLearners []etcd.Member
+	Joins
 	// Away reports whether a host cannot be reached. Such a host has no resources of its own.
 	Away func(name string) bool
 	Now  func() time.Time
 	// Only reports whether a host is part of this run. nil means that all hosts are.
 	Only func(name string) bool
-	// Drained must be done before a BIG-IP loses a neighbor that is removed, and Gone before its
-	// sessions are checked.
-	Drained, Gone []plan.ID
-	// Leaving are masters that are being removed; Cluster does not contain them. Emptied, the
-	// deletion of their pods, must be done before they are removed from any list.
-	Leaving []string
-	Emptied []plan.ID
-	// Former are the Nodes of previous machines, by the name that a new machine takes over.
-	Former map[string]removal.Former
-	// Verify means that the digests of all installed files are checked.
-	Verify bool
+	Removals
+	Releases
 	// Machine returns a host's CPU cores and memory in bytes, or 0 if they are unknown. It is nil
 	// until the hosts have been probed, when only the paths to probe are needed.
 	Machine func(name string) (cores int, memory int64)
+	// Run returns the ID of the current run, which is written to hosts. It may be nil, and returns
+	// "" until the run has an ID.
+	Run func() string
+	// Rendered caches rendered files. It may be nil.
+	Rendered *Renderings
+}
+
+// Releases decide which versions a host gets, and how its installed files are checked.
+type Releases struct {
+	// Verify means that the digests of all installed files are checked.
+	Verify bool
 	// Installed returns the version of a program that a member of the cluster has, and the digest of its release.
 	// Both are empty if it has none. It is nil until the hosts have been probed.
 	Installed func(host, program string) (version, digest string)
@@ -69,11 +67,28 @@ type Inputs struct {
 	Interrupted func(host string) bool
 	// Upgrade means that all hosts get the cluster's versions. Otherwise each host keeps its own.
 	Upgrade bool
-	// Run returns the ID of the current run, which is written to hosts. It may be nil, and returns
-	// "" until the run has an ID.
-	Run func() string
-	// Rendered caches rendered files. It may be nil.
-	Rendered *Renderings
+}
+
+// Removals order the resources around the steps of a removal.
+type Removals struct {
+	// Drained must be done before a BIG-IP loses a neighbor that is removed, and Gone before its
+	// sessions are checked.
+	Drained, Gone []plan.ID
+	// Leaving are masters that are being removed; Cluster does not contain them. Emptied, the
+	// deletion of their pods, must be done before they are removed from any list.
+	Leaving []string
+	Emptied []plan.ID
+}
+
+// Joins are the machines that join the cluster, and what must be removed first.
+type Joins struct {
+	// Joining are the masters that join an existing etcd cluster, in order.
+	Joining []identity.Joiner
+	// StaleLearners are learners that never started and never will. They are removed before a master
+	// joins.
+	StaleLearners []etcd.Member
+	// Former are the Nodes of previous machines, by the name that a new machine takes over.
+	Former map[string]removal.Former
 }
 
 // builder collects the resources.

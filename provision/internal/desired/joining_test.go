@@ -35,7 +35,7 @@ func (n needsOf) has(t *testing.T, id, need plan.ID, want bool) {
 
 func planJoining(t *testing.T, joining ...identity.Joiner) needsOf {
 	t.Helper()
-	return planNeeds(t, Inputs{Joining: joining})
+	return planNeeds(t, Inputs{Joins: Joins{Joining: joining}})
 }
 
 func planNeeds(t *testing.T, in Inputs) needsOf {
@@ -121,8 +121,10 @@ func TestTheFormerMachineGoesFirst(t *testing.T) {
 
 // Learners that never started are removed once, before the first master joins.
 func TestStraysGoFirst(t *testing.T) {
-	n := planNeeds(t, Inputs{Joining: []identity.Joiner{{Name: "kube-master-2"}, {Name: "kube-master-3"}},
-		StaleLearners: []etcd.Member{{ID: 0xab, Learner: true, PeerURLs: []string{"https://10.90.0.99:2380"}}}})
+	n := planNeeds(t, Inputs{Joins: Joins{
+		Joining:       []identity.Joiner{{Name: "kube-master-2"}, {Name: "kube-master-3"}},
+		StaleLearners: []etcd.Member{{ID: 0xab, Learner: true, PeerURLs: []string{"https://10.90.0.99:2380"}}},
+	}})
 	const stray = "cluster/etcd-member:10.90.0.99 00000000000000ab"
 	n.has(t, stray, "cluster/etcd-snapshot:before kube-master-2", true)
 	n.has(t, "cluster/etcd-learner:kube-master-2", stray, true)
@@ -133,11 +135,11 @@ func TestStraysGoFirst(t *testing.T) {
 // the previous machine is gone. An existing address block does not verify it.
 func TestNodeAfterTheFormer(t *testing.T) {
 	const gone = plan.ID("kube-node-2/unit:kubelet.service") // only the previous machine makes them wait for that
-	in := Inputs{Former: map[string]removal.Former{"kube-node-1": {UID: "u", Gone: []plan.ID{gone}}}}
+	in := Inputs{Joins: Joins{Former: map[string]removal.Former{"kube-node-1": {UID: "u", Gone: []plan.ID{gone}}}}}
 	n := planNeeds(t, in)
 	n.has(t, "cluster/node:kube-node-1", gone, true)
 	n.has(t, "kube-node-1/kubelet:join", gone, true)
-	step := newBuilder(Inputs{Former: in.Former}).verifyNode(inventory.Host{Name: "kube-node-1"}, nil)
+	step := newBuilder(Inputs{Joins: Joins{Former: in.Former}}).verifyNode(inventory.Host{Name: "kube-node-1"}, nil)
 	if state, err := step.ReadState(t.Context(), resource.Observation{}); state != nil || err != nil {
 		t.Errorf("it is proven by %v, %v", state, err)
 	}

@@ -30,7 +30,7 @@ func (c *collector) askCluster(ctx context.Context) {
 		return
 	}
 	c.askMembers(ctx, access)
-	c.askMachines(ctx)
+	machineFinder{c}.askMachines(ctx)
 	if c.mastersJoin() || len(c.mastersLeave()) > 0 || c.want.Upgrades {
 		c.Etcd.Status, c.Etcd.Members, c.Etcd.Disputed = agreed(ctx, access)
 	}

@@ -16,9 +16,12 @@ import (
 	"github.com/droverctl/drover/provision/internal/puppet"
 )
 
+// machineFinder locates and probes the machines that a run removes or replaces.
+type machineFinder struct{ *collector }
+
 // askMachines finds the machines that leave the cluster, and connects to those that the
 // inventory does not list.
-func (c *collector) askMachines(ctx context.Context) {
+func (c machineFinder) askMachines(ctx context.Context) {
 	if c.API.NodesErr != nil || len(c.want.Leaving)+len(c.want.Replaced) == 0 {
 		return
 	}
@@ -36,7 +39,7 @@ func (c *collector) askMachines(ctx context.Context) {
 }
 
 // leaving is a machine that is to be removed.
-func (c *collector) leaving(ctx context.Context, name string, known []cluster.Member) Machine {
+func (c machineFinder) leaving(ctx context.Context, name string, known []cluster.Member) Machine {
 	m := Machine{Host: inventory.Host{Role: inventory.RoleNode, Name: name, SSH: c.Cluster.SSH, Kubelet: c.Cluster.Kubelet}}
 	if h, listed := c.Cluster.Host(name); listed {
 		m.Host, m.Listed = h, true
@@ -78,7 +81,7 @@ func (c *collector) leaving(ctx context.Context, name string, known []cluster.Me
 
 // replaced is a kube-node whose place another machine is to take. The machine before is
 // connected to as PreviousName says, unless the other one is at its address.
-func (c *collector) replaced(ctx context.Context, h inventory.Host) Machine {
+func (c machineFinder) replaced(ctx context.Context, h inventory.Host) Machine {
 	m := Machine{Host: h, Listed: true}
 	snap, reached := c.Probes[h.Name]
 	if !reached {
@@ -109,7 +112,7 @@ func PreviousName(name string, address netip.Addr) string { return name + "@" + 
 
 // remains reports whether anything is left in the cluster of a node that is gone: a run was cut
 // off that removed it.
-func (c *collector) remains(ctx context.Context, name string) (bool, error) {
+func (c machineFinder) remains(ctx context.Context, name string) (bool, error) {
 	blocks, err := c.API.Snapshot.Blocks(ctx)
 	if err != nil || len(blocks[name]) > 0 {
 		return err == nil, err
@@ -124,7 +127,7 @@ func (c *collector) remains(ctx context.Context, name string) (bool, error) {
 
 // find connects to the machine at a node's address, under a name of its own, in the way that the
 // inventory has for all, and makes sure that it is the one that the node was.
-func (c *collector) find(ctx context.Context, name string, h inventory.Host, node kube.NodeState) (facts.Snapshot, error) {
+func (c machineFinder) find(ctx context.Context, name string, h inventory.Host, node kube.NodeState) (facts.Snapshot, error) {
 	snap, err := c.probeAt(ctx, name, node.Address)
 	if err != nil && c.want.Dead {
 		c.Fleet.BeforeRetry(ctx, name)
@@ -136,7 +139,7 @@ func (c *collector) find(ctx context.Context, name string, h inventory.Host, nod
 	return snap, err
 }
 
-func (c *collector) probeAt(ctx context.Context, name string, address netip.Addr) (facts.Snapshot, error) {
+func (c machineFinder) probeAt(ctx context.Context, name string, address netip.Addr) (facts.Snapshot, error) {
 	h, err := c.Fleet.Connect(ctx, inventory.Host{Name: name, Address: address, SSH: c.Cluster.SSH})
 	if err != nil {
 		return facts.Snapshot{}, err

@@ -46,7 +46,7 @@ func TestAddressOfAnUnlistedNodeIsTaken(t *testing.T) {
 		Source: Source{Cluster: &inventory.Cluster{Name: "c", KubeNodes: []inventory.Host{{Name: "n12", Role: inventory.RoleNode, Address: at}}}},
 		State:  &State{Unreachable: map[string]error{}},
 	}
-	m := c.leaving(t.Context(), "n9", []cluster.Member{{Name: "n9", Address: at, Master: true}})
+	m := machineFinder{&c}.leaving(t.Context(), "n9", []cluster.Member{{Name: "n9", Address: at, Master: true}})
 	if m.Listed || m.Member == nil || m.Role != inventory.RoleMaster || m.Address.IsValid() {
 		t.Errorf("%+v", m)
 	}

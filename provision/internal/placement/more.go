@@ -21,10 +21,10 @@ func (s *state) more(i, enough int) int {
 }
 
 // roomFor returns the number of pods for which the nodes have resources, at most enough.
-func (s *state) roomFor(w *work, enough int) (sum int) {
-	for _, n := range s.order {
-		if s.admitted(w, n) {
-			if sum += int(s.fits(w, n)); sum >= enough {
+func (u *usage) roomFor(w *work, enough int) (sum int) {
+	for _, n := range u.order {
+		if u.admitted(w, n) {
+			if sum += int(u.fits(w, n)); sum >= enough {
 				return enough
 			}
 		}
@@ -35,11 +35,11 @@ func (s *state) roomFor(w *work, enough int) (sum int) {
 // spreadOver returns how many more pods fit under a hard rule. Placement ends when the domain with
 // the fewest pods is full. This is the domain that has the fewest pods when all are full, and no
 // other domain may exceed it by more than the skew.
-func (s *state) spreadOver(w *work, c *counter) (sum int) {
+func (u *usage) spreadOver(w *work, c *counter) (sum int) {
 	room := make([]int64, c.values)
-	for _, n := range s.order {
-		if v := c.value[n]; v >= 0 && s.admitted(w, n) {
-			room[v] += s.fits(w, n)
+	for _, n := range u.order {
+		if v := c.value[n]; v >= 0 && u.admitted(w, n) {
+			room[v] += u.fits(w, n)
 		}
 	}
 	least := int64(math.MaxInt64)

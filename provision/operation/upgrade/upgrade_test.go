@@ -46,9 +46,13 @@ func input(t *testing.T) operation.Input {
 		in.Observed.Etcd.Status.Members = append(in.Observed.Etcd.Status.Members, etcd.MemberStatus{Member: etcd.Member{Name: m.Name}, LeaderID: 1})
 	}
 	in.Desired.Inputs = desired.Inputs{
-		Cluster: c, Lock: artifact.Lock{Files: map[string]string{}}, Bundle: bundle, CalicoManifest: calico, Upgrade: true, Now: time.Now,
+		Cluster: c, Lock: artifact.Lock{Files: map[string]string{}}, Bundle: bundle, CalicoManifest: calico,
+		Releases: desired.Releases{
+			Upgrade:   true,
+			Installed: func(_, _ string) (string, string) { return "0.0.1", "" },
+		},
+		Now:        time.Now,
 		NewCluster: func() bool { return false }, Away: func(name string) bool { return in.Unreachable[name] != nil },
-		Installed: func(_, _ string) (string, string) { return "0.0.1", "" },
 	}
 	for _, r := range artifact.All(c) {
 		in.Desired.Lock.Files[r.Path] = "sha256:" + strings.Repeat("0", 64)
