@@ -1,5 +1,4 @@
-// Package listing shortens lists in messages. All of them say in the same way how many items
-// are left out.
+// Package listing formats long lists and sizes, so that all messages show them in the same way.
 package listing
 
 import (

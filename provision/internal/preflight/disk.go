@@ -8,6 +8,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/survey"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 const (
@@ -76,16 +77,16 @@ func (s subject) volumes() []volume {
 func diskFree(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	for _, v := range s.volumes() {
-		p := diag.Problem{Severity: diag.Warning, Measured: formatBytes(v.Free)}
+		p := diag.Problem{Severity: diag.Warning, Measured: listing.Bytes(v.Free)}
 		switch {
 		case v.Free < fullBelow:
-			p.Severity, p.Wanted = diag.Error, formatBytes(v.fail)
+			p.Severity, p.Wanted = diag.Error, listing.Bytes(v.fail)
 		case v.Free < v.fail && !s.member():
-			p.Severity, p.Wanted = diag.Error, formatBytes(v.fail)
+			p.Severity, p.Wanted = diag.Error, listing.Bytes(v.fail)
 		case v.Free < v.fail: // only a warning: the bootstrap is already done
-			p.Wanted = formatBytes(v.fail)
+			p.Wanted = listing.Bytes(v.fail)
 		case v.Free < v.warn && !s.member():
-			p.Wanted = formatBytes(v.warn)
+			p.Wanted = listing.Bytes(v.warn)
 		default:
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/ospackage"
 	"github.com/droverctl/drover/provision/internal/survey"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // This file checks a host's operating system.
@@ -153,8 +154,8 @@ func swapOn(_ *inventory.Cluster, s subject) diag.Problems {
 		return nil
 	}
 	return diag.Problems{{
-		Measured: formatBytes(s.facts.Swap), Wanted: "none",
-		Summary: fmt.Sprintf("%s of swap are on, with which the kubelet refuses to start", formatBytes(s.facts.Swap)),
+		Measured: listing.Bytes(s.facts.Swap), Wanted: "none",
+		Summary: fmt.Sprintf("%s of swap are on, with which the kubelet refuses to start", listing.Bytes(s.facts.Swap)),
 		Fix:     "`swapoff -a`, and take it out of /etc/fstab; or say kubelet { config = { failSwapOn = false } }",
 		At:      s.Kubelet.Where.At("config").Ptr(),
 	}}
@@ -217,17 +218,4 @@ func sudoLogs(_ *inventory.Cluster, s subject) diag.Problems {
 		Fix:     survey.SudoFix(s.facts.Login, s.facts.SudoLogs),
 		At:      s.SSH.Where.At("become").Ptr(),
 	}}
-}
-
-// formatBytes formats a size with a binary unit.
-func formatBytes(n int64) string {
-	for _, u := range []struct {
-		name string
-		size int64
-	}{{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}} {
-		if n >= u.size {
-			return fmt.Sprintf("%.1f %s", float64(n)/float64(u.size), u.name)
-		}
-	}
-	return fmt.Sprintf("%d KiB", n>>10)
 }
