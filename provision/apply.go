@@ -106,7 +106,7 @@ func readKeys(ctx context.Context, hosts *fleet.Fleet, found assess.Result) erro
 		return err
 	}
 	if read.UID() != found.State.UID {
-		return fmt.Errorf("%s has the keys of another cluster than a moment ago", found.State.CAHolder)
+		return fmt.Errorf("%s now has the keys of a different cluster than when it was probed", found.State.CAHolder)
 	}
 	*b = *read
 	return nil

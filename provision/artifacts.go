@@ -60,7 +60,7 @@ func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, onL
 		return err
 	}
 	if unlocked != nil {
-		return fmt.Errorf("the releases are locked, and not all images; without a digest, hosts take what the registry has by the tag:\n%w", unlocked)
+		return fmt.Errorf("the releases are locked, but not all images; hosts pull images without a digest by tag:\n%w", unlocked)
 	}
 	return nil
 }

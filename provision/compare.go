@@ -59,7 +59,7 @@ func states(ctx context.Context, found assess.Result, wanted resource.Set) (map[
 					return context.Cause(ctx)
 				}
 				if _, object := wanted.Resources[i].(resource.Object); errs[i] != nil && !object {
-					return fmt.Errorf("looking at %s: %w", items[i].ID, errs[i])
+					return fmt.Errorf("observing %s: %w", items[i].ID, errs[i])
 				}
 				if errs[i] != nil || states[i].IsUnknown() && found.State.Phase == identity.Existing {
 					states[i] = plan.Unseen()
@@ -86,7 +86,7 @@ func unobserved(items []plan.Item, errs []error) (warnings []string) {
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(of)) {
-		warnings = append(warnings, fmt.Sprintf("%s could not be looked at: %s", listing.Short(of[why], 1), why))
+		warnings = append(warnings, fmt.Sprintf("%s could not be observed: %s", listing.Short(of[why], 1), why))
 	}
 	return warnings
 }

@@ -136,7 +136,7 @@ func readyMaster(ctx context.Context, api *cluster.Client, masters []inventory.H
 		reached, why = append(reached, m), append(why, err)
 	}
 	if warn != nil {
-		warn(fmt.Sprintf("no API server is ready; the kubeconfig names %s all the same: %v", reached[0].Name, errors.Join(why...)))
+		warn(fmt.Sprintf("no API server is ready; the kubeconfig uses %s anyway: %v", reached[0].Name, errors.Join(why...)))
 	}
 	return reached[0]
 }

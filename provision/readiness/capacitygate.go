@@ -120,7 +120,7 @@ func (k *planChecker) gate(g transition, surveyed map[string]Facts, load *kube.L
 		switch {
 		case !p.Stops():
 		case !isWorse || k.tolerates(c, g):
-			p.Severity, p.Fix = diag.Warning, "this run goes on all the same; "+p.Fix
+			p.Severity, p.Fix = diag.Warning, "this does not stop the run; "+p.Fix
 		case len(k.Scope.Leaving) > 0:
 			p.Override = "--without-room"
 		}

@@ -164,7 +164,7 @@ func TestCapacityGate(t *testing.T) {
 func TestCapacityGateWithoutTheCluster(t *testing.T) {
 	s, seen := gated(3, 6, nil, remove.Operation{Options: remove.Options{Names: []string{"n3"}}})
 	found := s.capacityOf(t.Context(), plan.Plan{}, seen)
-	if len(found) == 0 || !strings.Contains(found[len(found)-1].Summary, "could not be asked what its pods ask for") {
+	if len(found) == 0 || !strings.Contains(found[len(found)-1].Summary, "could not be asked for its pods' requests") {
 		t.Errorf("%v", found)
 	}
 }

@@ -121,7 +121,7 @@ func (s surveyor) capacityFacts(ctx context.Context, in *capacity.Inputs, v Surv
 }
 
 func loadUnknown(err error) string {
-	return fmt.Sprintf("the cluster could not be asked what its pods ask for, so only what the inventory declares is counted: %v", err)
+	return fmt.Sprintf("the cluster could not be asked for its pods' requests, so only what the inventory declares is counted: %v", err)
 }
 
 // loadOf reads the pods and Nodes of the cluster. It returns nil if no master is a member of one.
@@ -152,7 +152,7 @@ func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 	placed, rules := load.Placed(), load.Rules()
 	in.Pods = placed.Workloads
 	if len(placed.Loose) > 0 {
-		warnings = append(warnings, "what fits is told without the affinities that these workloads require, which only the scheduler knows: "+
+		warnings = append(warnings, "the placement ignores the required affinities of these workloads: "+
 			listing.Short(placed.Loose, 5))
 	}
 	in.RunningOn = map[string]capacity.Amount{}
@@ -179,7 +179,7 @@ func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 		in.Hosts[name] = f
 	}
 	if slices.Sort(silent); len(silent) > 0 {
-		warnings = append(warnings, "no pod can be on nodes that the cluster does not hear of, so there is no room on them: "+strings.Join(silent, ", "))
+		warnings = append(warnings, "nodes without a kubelet heartbeat count as having no room: "+strings.Join(silent, ", "))
 	}
 	return warnings
 }

@@ -23,7 +23,7 @@ func TestWhatTheClusterSaysOfNodes(t *testing.T) {
 	}
 	in := capacity.Inputs{Cluster: &inventory.Cluster{KubeNodes: []inventory.Host{{Name: "n1"}, {Name: "n2"}}}, Hosts: map[string]capacity.HostFacts{}}
 	warnings := addLoad(&in, kube.Load{Nodes: []corev1.Node{node("n1", corev1.ConditionTrue), node("n2", corev1.ConditionUnknown), node("stranger", corev1.ConditionUnknown)}})
-	if want := []string{"no pod can be on nodes that the cluster does not hear of, so there is no room on them: n2"}; !slices.Equal(warnings, want) {
+	if want := []string{"nodes without a kubelet heartbeat count as having no room: n2"}; !slices.Equal(warnings, want) {
 		t.Errorf("%q", warnings)
 	}
 	if n1, n2 := in.Hosts["n1"], in.Hosts["n2"]; n1.Silent || !n2.Silent || n1.Huge != 1<<30 || n1.Memory != 8<<30 {

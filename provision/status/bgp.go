@@ -128,7 +128,7 @@ func (o *Observation) BGP(ctx context.Context) BGPStatus {
 	return out
 }
 
-const hostUnreachable = "the host is away"
+const hostUnreachable = "the host is unreachable"
 
 // birdAnswer is the answer of one host's BIRD.
 type birdAnswer struct {
@@ -224,7 +224,7 @@ func (o *Observation) bigIPSessions(ctx context.Context, b inventory.BigIP) ([]b
 	if err != nil { // routes cannot be checked without the address blocks
 		findings = slices.DeleteFunc(findings, func(f bgp.Finding) bool { return f.Prefix.IsValid() || f.Kind == bgp.NoBlock })
 		if !errors.Is(err, cluster.ErrNoCluster) {
-			findings = append(findings, bgp.Finding{Kind: "blocks-unknown", Text: "its routes are not judged: which blocks the hosts have is not known: " + err.Error()})
+			findings = append(findings, bgp.Finding{Kind: "blocks-unknown", Text: "its routes are not checked: the hosts' address blocks are unknown: " + err.Error()})
 		}
 	}
 	return sessions, findings, nil

@@ -92,12 +92,12 @@ func (s Status) findProblems() []string {
 	}
 	causes := s.causes()
 	for _, p := range causes {
-		add("%s: %s differs from the inventory: %s: `drover apply` mends it", p.ID.Host(), p.ID.What(), p.Reason)
+		add("%s: %s differs from the inventory: %s: `drover apply` fixes it", p.ID.Host(), p.ID.What(), p.Reason)
 	}
 	out = append(out, s.unreachedProblems()...)
 	for _, h := range s.Hosts {
 		if h.Away != "" {
-			add("%s: it is away: %s", h.Name, h.Away)
+			add("%s: it is unreachable: %s", h.Name, h.Away)
 			continue
 		}
 		if assess.IsRefused(s.Refusals, h.Name) || h.isBare() && h.Node.Why == NoNode { // already reported
@@ -173,9 +173,9 @@ func (s Status) findProblems() []string {
 		}
 		when := ""
 		if len(s.Refusals) > 0 { // plan is refused as well
-			when = ", when what is told first here is mended"
+			when = ", once the first problems above are fixed"
 		}
-		add("inventory: %d of %d things differ from it%s: `drover plan --full` shows them%s",
+		add("inventory: %d of %d resources differ from it%s: `drover plan --full` shows them%s",
 			len(s.Inventory.Pending), s.Inventory.Things, unseen, when)
 	}
 	return out

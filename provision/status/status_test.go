@@ -58,7 +58,7 @@ func TestJudge(t *testing.T) {
 		"a host away": {func(s *Status) {
 			s.Hosts[0] = HostStatus{Name: "n", Away: "timeout", Node: NodeStatus{Ready: true}}
 			s.BGP.BigIPs[0].Sessions[0] = BGPSession{Host: "n", Why: hostUnreachable}
-		}, []string{"n: it is away: timeout"}},
+		}, []string{"n: it is unreachable: timeout"}},
 		"a unit failed":    {func(s *Status) { s.Hosts[0].Components[1].State = "failed" }, []string{"n: drover-haproxy.service is failed"}},
 		"a binary missing": {func(s *Status) { s.Hosts[0].Components[0].Version = "" }, []string{"n: runc is absent"}},
 		"a certificate near its end": {func(s *Status) { s.Hosts[0].Certificates[0].DaysLeft = 29 },
@@ -74,20 +74,20 @@ func TestJudge(t *testing.T) {
 		"a difference": {func(s *Status) {
 			s.Inventory = Differences{Things: 9, Pending: []Pending{{plan.ID("n/file:/y"), plan.Update, "content differs"}}}
 		},
-			[]string{"n: file:/y differs from the inventory: content differs: `drover apply` mends it"}},
+			[]string{"n: file:/y differs from the inventory: content differs: `drover apply` fixes it"}},
 		"a difference, and what follows from it": {func(s *Status) {
 			s.Hosts[0].Components[1].State, s.Hosts[0].Components[1].Why = "failed", "the journal says: no"
 			s.Inventory = Differences{Things: 9, Pending: []Pending{{plan.ID("n/unit:u"), plan.Restart, "reads file:/y"}, {plan.ID("n/file:/y"), plan.Update, "content differs"}}}
 		},
 			[]string{
-				"n: file:/y differs from the inventory: content differs: `drover apply` mends it",
+				"n: file:/y differs from the inventory: content differs: `drover apply` fixes it",
 				"n: drover-haproxy.service is failed; the journal says: no",
-				"inventory: 2 of 9 things differ from it: `drover plan --full` shows them",
+				"inventory: 2 of 9 resources differ from it: `drover plan --full` shows them",
 			}},
 		"many differences": {func(s *Status) {
 			s.Inventory = Differences{Things: 9, Pending: slices.Repeat([]Pending{{ID: plan.ID("n/file:/y")}}, maxCauses+1)}
 		},
-			[]string{"inventory: 6 of 9 things differ from it: `drover plan --full` shows them"}},
+			[]string{"inventory: 6 of 9 resources differ from it: `drover plan --full` shows them"}},
 		"a host that was reset": {func(s *Status) {
 			s.Hosts[0].Components = []Component{{Name: "runc"}, {Name: "drover-haproxy", Unit: "drover-haproxy.service", State: "absent"}}
 			s.Hosts[0].Certificates[0].Why = "absent"
@@ -167,11 +167,11 @@ func TestJudge(t *testing.T) {
 				{plan.ID("a/file:/y"), plan.Create, ""}, {plan.ID("n/file:/y"), plan.Update, "content differs"},
 			}}
 		}, []string{
-			"n: file:/y differs from the inventory: content differs: `drover apply` mends it",
+			"n: file:/y differs from the inventory: content differs: `drover apply` fixes it",
 			"a: containerd.service is failed", "b: containerd.service is failed",
 			"a: not started yet: kubelet.service: `drover apply` goes on from there",
 			fmt.Sprintf(missingNode, "b"),
-			"inventory: 2 of 9 things differ from it: `drover plan --full` shows them",
+			"inventory: 2 of 9 resources differ from it: `drover plan --full` shows them",
 		}},
 		"differences unknown": {func(s *Status) { s.Inventory.Why = "refused" }, []string{"inventory: what differs from it is not known: refused"}},
 		"a BIG-IP that cannot be read": {func(s *Status) {

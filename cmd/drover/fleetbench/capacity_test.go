@@ -59,7 +59,7 @@ func TestCapacityStopsANodeTooMany(t *testing.T) {
 	saysNot(t, out, "node-pods")
 	f.Settings = "capacity {\n  threshold \"mesh-size\" {\n    warn = 2\n    fail = 2\n  }\n}\nkubelet { max_pods = 50 }\n"
 	f.Add(0)
-	says(t, said(t, f, 0, "apply", "--auto-approve"), "WARN  mesh-size", "this run goes on all the same")
+	says(t, said(t, f, 0, "apply", "--auto-approve"), "WARN  mesh-size", "this does not stop the run")
 }
 
 // What is declared has to find room after a removal, unless the operator says
@@ -80,7 +80,7 @@ func TestCapacityStopsARemoval(t *testing.T) {
 	// Three nodes of 4 CPU have 3 × 3.75, without what calico-node asks for on each.
 	says(t, said(t, f, 2, "plan", "--prune", "kube-node-3"), "apply would refuse this: capacity headroom-cpu: declared workloads ask for 9 CPU; 3 of 9 declared pods find no place on all hosts", "(threshold: 7.5 CPU, warning above 80%)")
 	untouched(t, f, []string{"FAIL  headroom-cpu", "declared workloads ask for 9 CPU", "(threshold: 7.5 CPU", "--without-room"}, "node", "remove", "kube-node-3", "--auto-approve")
-	says(t, said(t, f, 0, "node", "remove", "kube-node-3", "--without-room", "--auto-approve"), "WARN  headroom-cpu", "this run goes on all the same")
+	says(t, said(t, f, 0, "node", "remove", "kube-node-3", "--without-room", "--auto-approve"), "WARN  headroom-cpu", "this does not stop the run")
 	f.Drop("kube-node-3")
 	says(t, said(t, f, 0, "plan"), "nothing to do")
 }

@@ -267,7 +267,7 @@ func TestADeadWebhookHidesOneObject(t *testing.T) {
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
 	f.DeadWebhook("/deployments/coredns")
 	f.Host("kube-node-1").Machine.Edit(func(s *hosttest.State) { s.Sysctls["net.ipv4.ip_forward"] = "0" })
-	const why = "cluster/object:Deployment kube-system/coredns could not be looked at: failed calling webhook"
+	const why = "cluster/object:Deployment kube-system/coredns could not be observed: failed calling webhook"
 	if out := told(t, f, 2, "check"); !strings.Contains(out, "net.ipv4.ip_forward: 0 -> 1") || !strings.Contains(out, why) {
 		t.Errorf("check says:\n%s", out)
 	}

@@ -282,7 +282,7 @@ func TestWhatAnotherRunIsAtIsNotInTheWay(t *testing.T) {
 			node.Swap.Store(1 << 20)
 		}
 	})
-	says(t, said(t, f, 0, "apply", "--non-interactive"), "swap-on", "another run is at work, or was since this one has looked", "done: ")
+	says(t, said(t, f, 0, "apply", "--non-interactive"), "swap-on", "another drover run is changing this cluster", "done: ")
 	if looks != 2 {
 		t.Errorf("it was looked %d times for what is in the way", looks)
 	}

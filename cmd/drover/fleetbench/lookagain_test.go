@@ -70,7 +70,7 @@ func TestALockHalfGivenBack(t *testing.T) {
 	f := settled(t, fleettest.Config{Masters: 3, Nodes: 2})
 	notGivenBack(t, f, "kube-master-1", "kube-master-3")
 	out := said(t, f, 1, "node", "remove", "kube-node-2")
-	says(t, out, "another run is at work", " for yes", "not applied: the answer was not the cluster's name")
+	says(t, out, "another drover run is changing", " for yes", "not applied: the answer was not the cluster's name")
 	if f.Nodes()["kube-node-2"] != "" || len(f.Nodes()) != 5 {
 		t.Errorf("Nodes: %v", f.Nodes())
 	}
@@ -117,7 +117,7 @@ func TestOwnLockGivenBackForAQuestion(t *testing.T) {
 	if err != nil || surveys != 1 {
 		t.Errorf("%v, looked %d times for what is in the way:\n%s", err, surveys, out)
 	}
-	says(t, string(out), "another run is at work", "done: ")
+	says(t, string(out), "another drover run is changing", "done: ")
 }
 
 // A host that is away when it is looked again under the lock is told of, and why.
@@ -128,7 +128,7 @@ func TestAHostThatIsAwaySinceTheLook(t *testing.T) {
 	f.Add(0)
 	heldBeforeTaken(f, func() { f.PowerOff("kube-node-2") })
 	out := said(t, f, 69, "apply", "--auto-approve")
-	says(t, out, "this is what there is to do now", "kube-node-2 is left out: ")
+	says(t, out, "this is the new plan", "kube-node-2 is left out: ")
 	if n := strings.Count(out, "kube-node-2 is left out: "); n != 1 {
 		t.Errorf("it says so %d times:\n%s", n, out)
 	}
@@ -141,7 +141,7 @@ func TestAWarningOfTheSecondLook(t *testing.T) {
 	f.DropKnown("kube-node-2")
 	heldBeforeTaken(f, func() { f.PowerOff("kube-node-2") })
 	out := said(t, f, 0, "node", "remove", "kube-node-2", "--auto-approve", "--unreachable")
-	says(t, out, "this is what there is to do now", "kube-node-2 is removed without being reset")
+	says(t, out, "this is the new plan", "kube-node-2 is removed without being reset")
 }
 
 // What another run is at makes no saved plan another than what there is to do.
@@ -166,9 +166,9 @@ func TestASavedPlanWhileAnotherIsAtWork(t *testing.T) {
 			node.Edit(func(s *hosttest.State) { s.Files[name] = was })
 		}
 	})
-	says(t, said(t, f, 0, "apply", saved), "another run is at work", "done: ")
+	says(t, said(t, f, 0, "apply", saved), "another drover run is changing", "done: ")
 	// Where nobody else is, it is another.
-	says(t, said(t, f, 1, "apply", saved), "is not what there is to do now, so nothing was touched")
+	says(t, said(t, f, 1, "apply", saved), "is out of date, so nothing was touched")
 }
 
 // A reset that would cost etcd its quorum by now is refused before anything is begun.

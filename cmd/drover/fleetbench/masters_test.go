@@ -135,7 +135,7 @@ func TestNothingBeginsWhileEtcdIsSilent(t *testing.T) {
 		t.Error("something was changed")
 	}
 	f.Drop("kube-master-2")
-	says(t, said(t, f, 2, "plan"), "etcd could not be asked who its members are")
+	says(t, said(t, f, 2, "plan"), "etcd's members could not be listed")
 }
 
 // A machine that still runs elsewhere under the name that another one has now counts, and
@@ -149,7 +149,7 @@ func TestMasterReplacedElsewhere(t *testing.T) {
 	alive := f.Save()
 	f.StopEtcd("kube-master-3")
 	refused(t, f, "kube-master-2", 1, "kube-master-2 cannot be replaced: removing kube-master-2 would cost the quorum: afterwards 1 of 2 members answers; quorum is 2",
-		"now 2 of 3 members answer; quorum is 2: kube-master-3 does not answer", "fix: bring back who does not answer")
+		"now 2 of 3 members answer; quorum is 2: kube-master-3 does not answer", "fix: bring back the members that do not answer")
 	f.Restore(alive)
 	refused(t, f, "kube-master-2", 1, "kube-master-2 cannot be replaced: the previous machine at 10.64.0.2 is still running: its etcd answers; two machines must not have the name kube-master-2",
 		"fix: power that machine off for good", "`drover node remove kube-master-2`, which resets it")

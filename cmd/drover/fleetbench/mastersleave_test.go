@@ -164,7 +164,7 @@ func TestMasterRemovedThatTheInventoryLacks(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 3, Nodes: 2})
 	f.Drop("kube-master-3")
-	says(t, said(t, f, 0, "plan"), "kube-master-3 is a member but the inventory does not name it: kept; `drover node remove kube-master-3` removes it", "nothing to do")
+	says(t, said(t, f, 0, "plan"), "kube-master-3 is in the cluster but not in the inventory: drover leaves it alone; `drover node remove kube-master-3` removes it", "nothing to do")
 	// Without its block nothing says by which port it is reached here.
 	says(t, said(t, f, 69, "node", "remove", "kube-master-3", "--auto-approve"), "kube-master-3 cannot be reached")
 	listed(t, f, "10.64.0.1", "10.64.0.2", "10.64.0.3")

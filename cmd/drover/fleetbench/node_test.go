@@ -176,7 +176,7 @@ func TestNodeRemovedThatTheInventoryLacks(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 2})
 	f.Drop("kube-node-2")
-	says(t, said(t, f, 0, "plan"), "kube-node-2 is a member but the inventory does not name it: kept; `drover node remove kube-node-2` removes it", "nothing to do")
+	says(t, said(t, f, 0, "plan"), "kube-node-2 is in the cluster but not in the inventory: drover leaves it alone; `drover node remove kube-node-2` removes it", "nothing to do")
 	says(t, said(t, f, 69, "node", "remove", "kube-node-2", "--auto-approve"), "kube-node-2 cannot be reached", "use --unreachable to proceed anyway")
 	still(t, f, map[string]string{"kube-node-1": "", "kube-node-2": ""})
 	f.PowerOff("kube-node-2")

@@ -39,7 +39,7 @@ func TestResetWithoutTheLock(t *testing.T) {
 	f := settled(t, fleettest.Config{Masters: 3, Nodes: 1})
 	f.PowerOff("kube-master-1")
 	f.PowerOff("kube-master-2")
-	says(t, said(t, f, 69, "reset", "--confirm=fleet"), "masters answered, and a majority is needed", "--without-lock does without")
+	says(t, said(t, f, 69, "reset", "--confirm=fleet"), "masters answered, and a majority is needed", "use --without-lock")
 	if units(f, "kube-node-1") == 0 {
 		t.Error("it began without the lock")
 	}

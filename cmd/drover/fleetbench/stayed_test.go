@@ -33,14 +33,14 @@ func TestRemovalTellsHowItLeavesEach(t *testing.T) {
 	still(t, f, map[string]string{"kube-node-1": "", "kube-node-2": "cordoned excluded", "kube-node-3": "cordoned"})
 
 	// Nor does anybody make it a node again without hearing of that.
-	const warned = "kube-node-2 is a node that a removal has begun with and not ended: it is cordoned and excluded from service addresses. `drover node uncordon kube-node-2` has it serve again"
+	const warned = "kube-node-2 has an unfinished removal: it is cordoned and excluded from service addresses. `drover node uncordon kube-node-2` has it serve again"
 	says(t, said(t, f, 0, "plan"), warned)
 	says(t, said(t, f, 0, "node", "add", "kube-node-2", "--auto-approve"), warned)
 	says(t, said(t, f, 0, "apply", "--auto-approve"), warned)
 	saysNot(t, said(t, f, 0, "node", "add", "kube-node-1", "--auto-approve"), warned)
 	saysNot(t, said(t, f, 2, "plan", "--prune", "kube-node-2"), warned)
 	said(t, f, 0, "node", "uncordon", "kube-node-2")
-	saysNot(t, said(t, f, 0, "plan"), "a removal has begun with")
+	saysNot(t, said(t, f, 0, "plan"), "unfinished removal")
 
 	f.Restore(begin)
 	fail()
@@ -127,10 +127,10 @@ func TestCordonOfARemovalThatWasKilledIsToldOf(t *testing.T) {
 		running <- c.Process
 		_ = c.Wait() // it was killed
 		f.ClearFaults()
-		warned := name + " is a node that a removal has begun with and not ended: it is cordoned. `drover node uncordon " + name + "` has it serve again"
+		warned := name + " has an unfinished removal: it is cordoned. `drover node uncordon " + name + "` has it serve again"
 		says(t, said(t, f, 0, "plan"), warned)
 		said(t, f, 0, "node", "uncordon", name, "--lock-wait", "1m")
 		said(t, f, 0, "node", "cordon", name) // that is the operator's
-		saysNot(t, said(t, f, 0, "plan"), "a removal has begun with")
+		saysNot(t, said(t, f, 0, "plan"), "unfinished removal")
 	}
 }

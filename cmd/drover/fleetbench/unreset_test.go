@@ -19,7 +19,7 @@ func TestNameOfAMachineThatWasNotReset(t *testing.T) {
 	saysNot(t, said(t, f, 2, "plan"), warned)
 	f.Replace("kube-node-2")
 	says(t, said(t, f, 2, "plan"), warned)
-	says(t, said(t, f, 0, "node", "add", "kube-node-2", "--auto-approve"), warned, "and not reset since: when it comes back with its disk, its kubelet speaks for the new one as well")
+	says(t, said(t, f, 0, "node", "add", "kube-node-2", "--auto-approve"), warned, "and not reset since: if it boots again, both machines run as the same node")
 	still(t, f, map[string]string{"kube-node-1": "", "kube-node-2": ""})
 	saysNot(t, said(t, f, 0, "plan"), warned) // it is done
 }

@@ -28,7 +28,7 @@ func TestSavedPlan(t *testing.T) {
 
 	before := c.allTraces(t)
 	r := c.drover(t, "apply", path)
-	if r.Code != 1 || !strings.Contains(r.Stderr, "is not what there is to do now, so nothing was touched:\n  cluster/node:kube-node-1: was ") {
+	if r.Code != 1 || !strings.Contains(r.Stderr, "is out of date, so nothing was touched:\n  cluster/node:kube-node-1: was ") {
 		t.Errorf("want exit 1 and what moved: %s", r)
 	}
 	expectMoved(t, before, c.allTraces(t), touched{})

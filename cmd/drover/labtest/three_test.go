@@ -63,7 +63,7 @@ func (c *cluster) fragmentsKept(t *testing.T) {
 	for _, verb := range [][]string{{"plan"}, {"apply", "--auto-approve"}} {
 		r := drover(t, path, verb...)
 		for _, name := range s.Missing {
-			if !strings.Contains(r.Stderr, name+" is a member but the inventory does not name it: kept") {
+			if !strings.Contains(r.Stderr, name+" is in the cluster but not in the inventory: drover leaves it alone") {
 				t.Errorf("%s is not told of: %s", name, r)
 			}
 		}

@@ -21,21 +21,20 @@ func planCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "plan",
 		Short: "Show what apply would do; changes nothing",
-		Long: `plan looks at every host and at the cluster, compares them with the inventory
-and shows what apply would do, with reasons, and what to enter on BIG-IPs that are
-managed by hand. It only looks. Exit code 0: nothing to do; 2: there are changes. Of a
-long plan, what is new and alike shares a line; --full shows each change.
+		Long: `plan probes every host and the cluster, compares them with the inventory, and shows
+what apply would do and why, including what to enter on manually configured BIG-IPs.
+It changes nothing. Exit code 0: nothing to do; 2: there are changes. A long plan
+groups similar new resources on one line; --full shows each change.
 
-Installed files are judged by their size, times and inode, as they were when what
-was installed had been verified. With --verify every one is read and compared with
-the digest it had then: hundreds of megabytes a host.
+Installed files are checked by their size, times and inode. With --verify each is read
+and compared with its recorded digest: hundreds of megabytes per host.
 
-With --out the plan is saved as well, for others to look at and for "drover apply
-FILE", which does that and nothing else.
+--out also saves the plan, for review and for "drover apply FILE", which applies
+exactly that plan.
 
-With --prune NAME it shows what "drover apply" with the same flags would do to remove
-that node or master as well, and what would keep it from doing so; with --replace NAME
-what "drover node replace NAME" would do, and with --upgrade what "drover upgrade" would.`,
+--prune NAME shows what "drover apply" with the same flags would do to remove that
+node or master, and what would block it. --replace NAME shows the plan of
+"drover node replace NAME", and --upgrade that of "drover upgrade".`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("out") && out == "" {
@@ -108,32 +107,29 @@ func applyCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "apply [PLAN]",
 		Short: "Make the hosts and the cluster as the inventory says",
-		Long: `apply shows what it would do, asks, and does it: on all hosts at once, each
-change as soon as what it needs is there, looking again after each. Run again
-after a failure, it goes on from where it stopped. On a cluster that is as the
-inventory says it does nothing and says so. A long plan is shown in short: "drover
-plan --full" shows every change.
+		Long: `apply shows its plan, asks for confirmation, and applies it on all hosts in parallel.
+Each change starts when its dependencies are done, and is verified afterwards. After a
+failure, run it again to continue. If the cluster matches the inventory, it does
+nothing. A long plan is summarized: "drover plan --full" shows every change.
 
-The hosts it would touch go through a preflight first, as "drover preflight" does
-it: when something stands in the way on one of them, nothing is touched.
+The hosts to be changed first pass the checks of "drover preflight". If one fails,
+nothing is changed.
 
-What has to be entered on a BIG-IP that is managed by hand is printed with the
-plan. apply does all else, waits until the hosts see their sessions with it, for
-as long as its attribute wait says, and fails when one is still missing then.
+The plan lists what to enter on manually configured BIG-IPs. apply does everything
+else, then waits for their BGP sessions as long as the BIG-IP's wait attribute says,
+and fails if one is still missing.
 
-PLAN is a file that "drover plan --out" wrote. The saved plan is the approval:
-apply looks anew, and when what there is to do is what the plan says, does it
-without asking. When it is not, it tells every difference and touches nothing.
+PLAN is a file that "drover plan --out" wrote, and replaces the confirmation. apply
+plans again and proceeds if the result is the same. Otherwise it lists the differences
+and changes nothing.
 
-While it works it holds the fleet's lock, which one drover at a time has. When
-somebody changed something between its look and that, it looks again, and asks
-again if there is something else to do.
+apply holds the fleet's lock while it works. If another run changed the cluster before
+it got the lock, it plans again, and asks again if the plan differs.
 
-A host is never removed because the inventory lacks it: that takes --prune NAME, which
-does besides all else what "drover node remove NAME" does.
+A host is never removed just because the inventory lacks it. That needs --prune NAME,
+which also does what "drover node remove NAME" does.
 
-With --non-interactive nobody is asked: what the inventory says is approved, and
-nothing that would take a host out of the cluster is done.`,
+With --non-interactive, apply does not ask, and refuses to remove hosts.`,
 		Args: args(cobra.MaximumNArgs(1)),
 		RunE: func(c *cobra.Command, given []string) error {
 			approved, err := readApproval(given)
@@ -192,19 +188,17 @@ func artifactsLockCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "lock",
 		Short: "Fetch every release once and write its digest into the lock file",
-		Long: `lock fetches every release the inventory's cluster takes, from its mirror or from
-upstream, and writes their SHA-256 digests into the lock file (artifacts.lock.json
-beside the inventory, unless it says otherwise). Hosts install nothing that
-differs from it. A digest that the file has already stays: where a release is another
-now, that is an error, unless --replace is given. Digests are compared with those
-that the makers publish beside their releases, where the mirror has them; compare the
-others yourself, as a mirror's own word proves nothing.
+		Long: `lock downloads every release that the cluster needs, from the mirror or from upstream,
+and writes the SHA-256 digests to the lock file (by default artifacts.lock.json beside
+the inventory). Hosts install only what matches it. If a release no longer matches its
+digest in the file, that is an error unless --replace is given. Digests are compared
+with the published checksums where the mirror has them. Verify the others yourself: a
+mirror alone proves nothing.
 
-It also writes the digests of the images of Calico, CoreDNS and the pause container, as
-the registry has them that hosts pull from. Where that cannot be asked, the releases are
-locked all the same, it says which images are not, and the exit code is 69. Hosts that
-have images loaded by hand, and no registry, know them by their tags alone: for those
-there is --no-images.`,
+It also writes the digests of the Calico, CoreDNS and pause images, from the registry
+that hosts pull from. If that is unreachable, it still locks the releases, lists the
+unlocked images, and exits with 69. Use --no-images if hosts have no registry and
+their images are loaded manually.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, err := a.load()
@@ -222,8 +216,8 @@ there is --no-images.`,
 			})
 		},
 	}
-	c.Flags().BoolVar(&o.Replace, "replace", false, "replace digests of releases that are others now")
-	c.Flags().BoolVar(&o.ReplaceImages, "replace-images", false, "replace digests of images that are others now")
+	c.Flags().BoolVar(&o.Replace, "replace", false, "replace digests of releases that have changed")
+	c.Flags().BoolVar(&o.ReplaceImages, "replace-images", false, "replace digests of images that have changed")
 	c.Flags().BoolVar(&o.NoImages, "no-images", false, "leave images to their tags, and forget their digests")
 	c.MarkFlagsMutuallyExclusive("replace-images", "no-images")
 	return c

@@ -210,8 +210,8 @@ func TestASavedPlanIsApplied(t *testing.T) {
 func TestADriftedPlanIsRefused(t *testing.T) {
 	b := newBare(t)
 	path, p := b.save(t)
-	again := "make it anew with `drover -i " + filepath.Join(b.dir, "inventory.hcl") +
-		" plan --out " + path + "`, look at it, and apply that\n"
+	again := "save a new one with `drover -i " + filepath.Join(b.dir, "inventory.hcl") +
+		" plan --out " + path + "`, review it, and apply that\n"
 
 	b.machine.Edit(func(s *hosttest.State) {
 		if err := s.Put("/etc/sysctl.d/99-zz-drover.conf", "mine", 0o644, "root:root"); err != nil {
@@ -219,7 +219,7 @@ func TestADriftedPlanIsRefused(t *testing.T) {
 		}
 	})
 	code, stdout, stderr := b.drover("", "apply", path)
-	want := "drover: " + path + " is not what there is to do now, so nothing was touched:\n" +
+	want := "drover: " + path + " is out of date, so nothing was touched:\n" +
 		"  kube-master-1/file:/etc/sysctl.d/99-zz-drover.conf: was to be created, and is to be updated now; was changed meanwhile: it was absent, and is there\n" + again
 	if code != 1 || stdout != "" || stderr != want {
 		t.Errorf("exit %d\n%s\n%s\nwant:\n%s", code, stdout, stderr, want)

@@ -11,21 +11,20 @@ func checkCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   checkName,
 		Short: "Tell by the exit code whether the cluster is as the inventory says",
-		Long: `check looks at every host, in one round trip each, and at the cluster, as plan does.
-It writes nothing on the hosts, and keeps no log here. It is for
-whoever runs drover again and again, as Puppet's "unless" does.
+		Long: `check probes every host, in one round trip each, and the cluster, as plan does. It
+writes nothing on the hosts and keeps no log. It is meant for repeated calls, such as
+Puppet's "unless".
 
-Exit code 0, and nothing printed: all is as the inventory says. Only of an upgrade that
-waits a line tells then: that is for "drover upgrade". 2: something is not as the
-inventory says, or could not be told; at most 20 lines say what, the most important
-first. 69: a host is away, or had not answered when the deadline (--deadline, else 1m)
-came. Any other code is an error, and the last lines say which. So whatever is not 0
-calls for apply, which looks anew.
+Exit code 0: the cluster matches the inventory. Nothing is printed, except one line if
+"drover upgrade" is pending. 2: something differs or could not be observed; at most 20
+lines say what, the most important first. 69: a host is unreachable, or did not answer
+by the deadline (--deadline, default 1m). Any other code is an error, which the last
+lines explain. Every code but 0 calls for apply.
 
-While a live run with the same inventory holds the fleet's lock, what was seen is
-half-way: check prints "not verified" and that run, and the exit code is 0. With
-another inventory, or one that is not known, the run is told of and is no excuse: 2
-when something differs, 75 when nothing does yet.`,
+While a live run with the same inventory holds the fleet's lock, check prints
+"not verified" and that run, and exits with 0. If the run has a different or unknown
+inventory, check names it and exits with 2 if something differs, and otherwise with
+75.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, err := a.readSilently()

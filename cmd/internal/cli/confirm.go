@@ -13,12 +13,12 @@ func (a *app) confirmName(ctx context.Context, name string, yes bool, question, 
 		return nil
 	}
 	if a.nonInteractive {
-		return usageError("%s: --non-interactive asks nobody, and this takes an answer: %s is one", not, flag)
+		return usageError("%s: this command needs confirmation: with --non-interactive, add %s", not, flag)
 	}
 	a.view.Ask(fmt.Sprintf("%s Type %s for yes", question, name))
 	answer, err := a.answer(ctx)
 	if err == nil && answer != name {
-		err = fmt.Errorf("%s: the answer was not the cluster's name; %s asks nothing", not, flag)
+		err = fmt.Errorf("%s: the answer was not the cluster's name; %s skips the question", not, flag)
 	}
 	return err
 }

@@ -16,17 +16,16 @@ func etcdSnapshotCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "snapshot",
 		Short: "Take a snapshot of etcd, verify it, and keep it on a master",
-		Long: `snapshot has a master whose etcd is part of a quorum take a snapshot of it, which is
-verified there: by the digest that etcd sends with it, as a database, and by its
-revision, which is not older than what etcd had confirmed before. It is kept on that
-master in /var/lib/drover/etcd-snapshots, for root alone, with the four before it and
-the first of each of the last 14 days that have one. Whatever changes etcd's members
-takes one first.
+		Long: `snapshot takes an etcd snapshot on a master that is part of a quorum, and verifies it
+there: its digest, its database, and that its revision is current. The master keeps it
+in /var/lib/drover/etcd-snapshots, readable only by root, with the previous four and
+the first of each of the last 14 days that have one. Every change of etcd's members
+takes a snapshot first.
 
-With --out it is copied to a file here as well, which only you can read, and which is
-there when all of it has come and is what was verified. It holds all that the cluster
-holds; Secrets in it are encrypted with a key that is on the masters only: keep
-/etc/kubernetes/encryption-config.yaml and /etc/kubernetes/pki of one as well.`,
+--out also copies it to a local file that only you can read. The file appears once it
+is complete and verified. It contains all data of the cluster. Secrets are encrypted
+with a key that only the masters have, so also back up
+/etc/kubernetes/encryption-config.yaml and /etc/kubernetes/pki.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("out") && out == "" {

@@ -46,9 +46,9 @@ func lockShowCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "show",
 		Short: "Show who holds the fleet's lock, why, and how long it is good",
-		Long: `show asks the masters who holds the fleet's lock. One drover at a time has it while
-it changes hosts: on more than half of the masters. It needs no cluster and no API,
-and only looks. Exit code 69: a master is away.`,
+		Long: `show reads the fleet's lock from the masters. One run at a time holds it, on a
+majority of the masters, while it changes hosts. show needs no cluster and changes
+nothing. Exit code 69: a master is unreachable.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, err := a.load()
@@ -87,12 +87,12 @@ func lockBreakCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "break",
 		Short: "Take the fleet's lock from a drover that is gone for good",
-		Long: `break takes the lock from whoever holds it, has every host refuse that run from now
-on, ends what it still does there, and gives the lock back. The run itself, if it is
-alive, stops. It asks first.
+		Long: `break takes the lock from the run that holds it, fences that run on every host, ends
+its commands there, and releases the lock. If the run is still alive, it stops. break
+asks for confirmation first.
 
-A lock need not be broken to be free: that of a drover that was killed is free when
-its lease ends, two minutes at most, and at once for who runs drover on the same machine.`,
+This is rarely needed: the lock of a killed run is free when its lease expires, after
+at most two minutes, and immediately for runs on the same machine.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, err := a.load()
@@ -119,7 +119,7 @@ its lease ends, two minutes at most, and at once for who runs drover on the same
 			}
 			r := newRunner(a, cluster, runFlags{
 				yes: yes, lock: lockFlags{breaks: s.Runs},
-				asks: question{fmt.Sprintf("Take the lock of the cluster %q from them?", s.Cluster), "not broken", "--auto-approve"},
+				asks: question{fmt.Sprintf("Take the lock of the cluster %q from that run?", s.Cluster), "not broken", "--auto-approve"},
 			}, nil)
 			defer r.close()
 			return breakLock(c.Context(), r, s)
@@ -143,7 +143,7 @@ func breakLock(ctx context.Context, r *runner, s provision.LockState) error {
 	unfenced := r.held.Fence(s)
 	r.releaseLock()
 	for _, name := range slices.Sorted(maps.Keys(unfenced)) {
-		a.view.Warn("%s could not be told to refuse that run: %v", name, unfenced[name])
+		a.view.Warn("%s could not be fenced against that run: %v", name, unfenced[name])
 	}
 	if err := a.view.Line("the lock is free."); err != nil {
 		return err
@@ -156,8 +156,8 @@ func historyCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "history",
 		Short: "Show the runs that changed something: who, when, what, how it ended",
-		Long: `history shows what the masters remember of runs that held the fleet's lock: the
-last two hundred. One that was killed never ended. Exit code 69: a master is away.`,
+		Long: `history shows the last two hundred runs that held the fleet's lock, as recorded on the
+masters. A killed run has no end. Exit code 69: a master is unreachable.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, err := a.load()

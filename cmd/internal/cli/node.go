@@ -22,10 +22,10 @@ func nodeAddCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add NAME…",
 		Short: "Make nodes of hosts that are new in the inventory",
-		Long: `add does for the kube-nodes named what "drover apply" does after the inventory has
-grown, and asks no other host but the masters and the BIG-IPs. Before it says done,
-the node is Ready, a pod on it had an address, and the BIG-IPs that can be read have
-their session with it and the route to its address block.`,
+		Long: `add does what "drover apply" would do for the named new kube-nodes, and contacts only
+them, the masters and the BIG-IPs. It succeeds when each node is Ready, a pod on it
+got an address, and the readable BIG-IPs have its BGP session and the route to its
+address block.`,
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, names []string) error {
 			run.yes = run.yes || a.nonInteractive // safe to approve: it removes no host
@@ -49,30 +49,28 @@ func nodeRemoveCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove NAME…",
 		Short: "Take nodes and masters out of the cluster, and what drover made off their hosts",
-		Long: `remove takes machines out of the cluster, whether the inventory still names them
-or no longer does: it cordons them, keeps service addresses from leading there and
-sees the routes gone on the BIG-IPs that can be read, drains them one after the other,
-takes them off the BIG-IPs, resets their hosts, deletes their Nodes and waits for
-their address blocks to be given back. Cut off, it is run again and goes on.
+		Long: `remove takes machines out of the cluster, whether or not the inventory still lists
+them. It cordons them, withdraws their service routes and verifies that on the
+readable BIG-IPs, drains them one at a time, removes them from the BIG-IPs, resets
+their hosts, deletes their Nodes, and waits until their address blocks are released.
+If it is interrupted, run it again.
 
-Of a master, a verified snapshot of etcd is taken first, on one that stays. When its
-pods are gone, the load balancers of all hosts forget it, without a kubelet started
-again; its API server stops, its etcd hands on the lead and is a member no more, and
-its host is reset. Several go one after the other. The last one, and one without
-which those that answer would be no quorum, is never removed: nothing does so all the
-same.
+For a master it first takes a verified etcd snapshot on one that stays. After the
+drain it removes the master from all hosts' load balancers without restarting
+kubelets, stops its API server, moves the etcd leadership, removes its etcd member,
+and resets the host. Masters are removed one at a time. No flag removes the last
+master, or one that the quorum needs.
 
-It refuses, with the reason and the flag that does so all the same, when pods would
-find no room by what they ask for, when a PodDisruptionBudget allows none of its pods
-to be missing, when pods have no controller, or data in emptyDir volumes, and when a
-host cannot be reached: --unreachable removes one that is dead. It comes back into
-the cluster by nothing it still has: nodes are made by drover alone, and the etcd of a
-master that was removed is refused by the others. That holds as long as no other machine
-has its name: both would speak for it, so whoever adds one is warned of a machine that
-was removed and not reset.
+It refuses, and names the flag that overrides the refusal, if pods would not fit
+elsewhere, a PodDisruptionBudget allows no disruption, pods have no controller or use
+emptyDir volumes, or a host is unreachable. --unreachable removes a dead host. That
+machine cannot rejoin by itself: only drover creates Nodes, and etcd rejects a removed
+member. But if another machine gets its name, both could run as that node, so drover
+warns when such a name is reused.
 
-"drover plan --prune NAME" shows all of it before; "drover apply --prune NAME" does
-it besides all else. What the inventory still names, the next apply adds again.`,
+"drover plan --prune NAME" previews the removal, and "drover apply --prune NAME"
+combines it with an apply. If the inventory still lists the machine, the next apply
+adds it again.`,
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, names []string) error {
 			cluster, err := a.load()
@@ -98,10 +96,9 @@ func nodeDrainCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "drain NAME…",
 		Short: "Cordon nodes and move their pods elsewhere",
-		Long: `drain keeps new pods off the nodes and asks the pods there to go, through the
-eviction API: disruption budgets are heeded, each pod has its own time to end, and
-pods of DaemonSets stay. Nodes are drained one after the other. When the deadline
-passes, it tells of every pod that is left what holds it.`,
+		Long: `drain cordons the nodes and evicts their pods, one node at a time. It respects
+disruption budgets and grace periods, and leaves the pods of DaemonSets. After the
+timeout it reports what blocks each remaining pod.`,
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, names []string) error {
 			cluster, err := a.load()
@@ -122,15 +119,15 @@ passes, it tells of every pod that is left what holds it.`,
 func nodeCordonCommand(a *app) *cobra.Command {
 	return schedulingCommand(a, &cobra.Command{
 		Use: "cordon NAME…", Short: "Keep new pods off nodes",
-		Long: "cordon keeps new pods off the nodes. What runs there goes on.",
+		Long: "cordon keeps new pods off the nodes. Running pods stay.",
 	}, func(nodes []string) operation.Operation { return drain.Cordon{Nodes: nodes} })
 }
 
 func nodeUncordonCommand(a *app) *cobra.Command {
 	return schedulingCommand(a, &cobra.Command{
 		Use: "uncordon NAME…", Short: "Let pods on nodes again",
-		Long: `uncordon lets new pods on the nodes again, and service addresses, if a removal that
-did not come to its end has kept those away.`,
+		Long: `uncordon makes the nodes schedulable again. It also restores service routes that an
+unfinished removal has withdrawn.`,
 	}, func(nodes []string) operation.Operation { return drain.Uncordon{Nodes: nodes} })
 }
 
@@ -178,7 +175,7 @@ func checkAdded(c *inventory.Cluster, names []string) error {
 		case h.Role == inventory.RoleMaster:
 			return usageError("%s is a master, and node add is for kube-nodes only", name)
 		case !known:
-			return usageError("the inventory has no kube_node %q, so there is nothing to make it of: it has %s",
+			return usageError("the inventory has no kube_node %q: it has %s",
 				name, strings.Join(inventory.Names(c.KubeNodes), ", "))
 		}
 	}
@@ -195,19 +192,19 @@ type drainFlags struct {
 
 func (f *drainFlags) add(c *cobra.Command) {
 	flags := c.Flags()
-	flags.BoolVar(&f.force, "force", false, "move also pods that no controller makes again: they are lost")
-	flags.BoolVar(&f.emptyDir, "delete-emptydir-data", false, "move also pods with emptyDir volumes: what is in them is lost")
-	flags.BoolVar(&f.noEviction, "disable-eviction", false, "delete pods instead of evicting them: disruption budgets are not heeded")
-	flags.Int64Var(&f.grace, "grace-period", -1, "`seconds` that pods have to end (-1: what each says of itself)")
-	flags.DurationVar(&f.timeout, "timeout", 10*time.Minute, "how long the pods of one node may take to go")
+	flags.BoolVar(&f.force, "force", false, "also evict pods without a controller: they are lost")
+	flags.BoolVar(&f.emptyDir, "delete-emptydir-data", false, "also evict pods with emptyDir volumes: that data is lost")
+	flags.BoolVar(&f.noEviction, "disable-eviction", false, "delete pods instead of evicting them: disruption budgets are ignored")
+	flags.Int64Var(&f.grace, "grace-period", -1, "`seconds` for pods to terminate (-1: each pod's own setting)")
+	flags.DurationVar(&f.timeout, "timeout", 10*time.Minute, "how long draining one node may take")
 	f.stuck = stuckFlag(operation.LeftCordoned)
-	flags.Var(&f.stuck, "if-stuck", "what becomes of a node whose pods do not go in time: cordoned or schedulable")
+	flags.Var(&f.stuck, "if-stuck", "how to leave a node whose drain times out: cordoned or schedulable")
 }
 
 // checkTimeout rejects an unlimited drain.
 func checkTimeout(o operation.DrainOptions) error {
 	if o.Limit <= 0 {
-		return usageError("--timeout=%s is no time in which pods could go: there is no wait without an end", o.Limit)
+		return usageError("--timeout must be greater than 0; got %s", o.Limit)
 	}
 	return nil
 }
@@ -247,8 +244,8 @@ type removeFlags struct {
 
 func (f *removeFlags) add(c *cobra.Command) {
 	f.drainFlags.add(c)
-	c.Flags().BoolVar(&f.unreachable, "unreachable", false, "remove also those whose hosts cannot be reached: nothing is taken off them")
-	c.Flags().BoolVar(&f.withoutRoom, "without-room", false, "remove nodes also when pods would find no room without them")
+	c.Flags().BoolVar(&f.unreachable, "unreachable", false, "also remove unreachable machines, without resetting them")
+	c.Flags().BoolVar(&f.withoutRoom, "without-room", false, "remove nodes even if their pods would not fit elsewhere")
 }
 
 func (f *removeFlags) options(names []string) remove.Options {
@@ -293,7 +290,7 @@ func (f *pruneFlags) check(c *cobra.Command) error {
 	how := removalFlag(c)
 	switch {
 	case len(f.names) > 0 && len(f.replaced) > 0:
-		return usageError("--prune is of apply, and --replace of node replace: give one of them")
+		return usageError("--prune and --replace cannot be combined: give one of them")
 	case len(f.names) > 0, len(f.replaced) > 0, how == "":
 		return nil
 	}

@@ -19,32 +19,30 @@ func nodeReplaceCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "replace NAME…",
 		Short: "Have other, empty machines take hosts' places",
-		Long: `replace has the machine that the inventory has under a host's name take that host's
-place: an empty one, at the address there was or at another. A host whose machine is
-the one that the cluster knows is not replaced, and it says so.
+		Long: `replace puts a new, empty machine in the place of a host: the one that the inventory
+now has under that name, at the same address or another. If that is still the machine
+that the cluster knows, replace says so and leaves it alone.
 
-Of kube-nodes several can be named. What a machine was is removed as "drover node
-remove" does it, with the same flags and refusals: while it lives it is cordoned, taken
-out of the paths to service addresses and drained, one node after the other; when it
-is at another address than the new one it is reset there, and the BIG-IPs know the new
-one in its place. When its Node and its address blocks are gone the new machine joins
-as by "drover node add", and no other host is asked but the masters and the BIG-IPs.
-When what runs on all the nodes named finds no room on the others, they are replaced
-in waves of as many as it does, one wave after the other.
+Several kube-nodes can be named. Each previous machine is removed as by
+"drover node remove", with the same flags and refusals. If it is alive, it is
+cordoned, its service routes are withdrawn, and it is drained. If the address has
+changed, it is reset and the BIG-IPs get the new address. Once its Node and address
+blocks are gone, the new machine joins as by "drover node add". Of the other hosts,
+only the masters and the BIG-IPs are contacted. If the pods of all named nodes do not
+fit on the others at once, the nodes are replaced in waves.
 
-Masters are replaced one at a time, the first as well, while the others are a quorum
-of etcd without it. A verified snapshot of etcd is taken on another master first; then
-the Node and the etcd member of the machine before are removed, and the new one joins
-as any master does that an inventory grew by: its etcd as a learner that gets its vote
-when it has caught up, with the authorities of the other masters and nothing of the
-machine before. Whatever else differs from the inventory is done as well. From the
-moment the former member is gone, apply goes on with it, too.
+Any master can be replaced, one at a time, while the others have an etcd quorum. A
+verified snapshot is taken on another master first. Then the previous Node and etcd
+member are removed, and the new machine joins like any new master: with the CAs of the
+other masters, and as an etcd learner that is promoted when it has caught up. Other
+differences from the inventory are applied too. Once the previous member is gone,
+apply can also finish the replacement.
 
-Like apply, it shows what it would do and asks; "drover plan --replace NAME" only shows
-it. Run again after it was cut off, it goes on.
+Like apply, it shows its plan and asks; "drover plan --replace NAME" only shows it. If
+it is interrupted, run it again.
 
-A machine that was not reset must not come back with its disk: a node's kubelet would
-speak for the new one, and a master's holds the cluster's keys.`,
+Never boot a previous machine that was not reset: it would run as the same node, and a
+master's disk holds the cluster's keys.`,
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, names []string) error {
 			cluster, err := a.load()

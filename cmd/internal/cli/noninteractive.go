@@ -19,7 +19,7 @@ func (a *app) requireOperator(what, instead string) error {
 	if !a.nonInteractive {
 		return nil
 	}
-	return usageError("--non-interactive %s: that is for somebody to decide, who runs `%s` without --non-interactive", what, instead)
+	return usageError("--non-interactive %s: an operator has to run `%s` without --non-interactive", what, instead)
 }
 
 // forbidRemovals refuses, under --non-interactive, any plan that removes or resets a machine.

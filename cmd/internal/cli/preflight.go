@@ -15,8 +15,8 @@ func factsCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "facts",
 		Short: "Show what the hosts are: system, clock, network, disks, listeners, leftovers",
-		Long: `facts asks every host what it is, with one command each that only looks, and shows
-the gist; -o json has all of it. It needs no cluster. Exit code 69: a host is away.`,
+		Long: `facts gathers facts from every host with one read-only command, and shows a summary;
+-o json shows everything. It needs no cluster. Exit code 69: a host is unreachable.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, err := a.load()
@@ -43,18 +43,17 @@ func preflightCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "preflight",
 		Short: "Tell what on the hosts stands in the way of the cluster, before anything is touched",
-		Long: `preflight asks every host what it is and tells what stands in the way: with the
-measured value, what is wanted, and how to get there. apply does the same for the
-hosts it would touch.
+		Long: `preflight checks every host, and reports each problem with the measured value, the
+required value and a fix. apply runs the same checks on the hosts it would change.
 
-Hosts that are in no cluster yet connect to each other, to the cluster and to the
-BIG-IPs on the ports they will need. Where nobody listens on one of them, a unit
-drover-ports-… does, for a few seconds; it ends by itself even when drover is
-killed. Above 16 such hosts, BGP is tried between each and the masters and its
-neighbours in the inventory, not between all. Else preflight only looks. It also says
-what such hosts lack to hold what they must; "drover capacity" has the rest of that.
+Hosts that are not in a cluster yet connect to each other, to the cluster and to the
+BIG-IPs on the ports they will need. If a port has no listener, a unit drover-ports-…
+listens for a few seconds; it ends even if drover is killed. preflight changes nothing
+else. With more than 16 new hosts, each tests BGP only with the masters and with the
+hosts next to it in the inventory. preflight also checks the capacity of new hosts;
+"drover capacity" checks the rest.
 
-What is to be borne is waived in the inventory, with a reason:
+To accept a problem, waive it in the inventory with a reason:
 
   preflight {
     waive "port-taken" {
@@ -63,8 +62,8 @@ What is to be borne is waived in the inventory, with a reason:
     }
   }
 
-Exit code 0: nothing that FAILs; 1: something does; 3: of capacity alone; 69: a host is
-away, whatever was found on the others.`,
+Exit code 0: no check FAILs; 1: one does; 3: only capacity checks do; 69: a host is
+unreachable, whatever was found on the others.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, err := a.load()

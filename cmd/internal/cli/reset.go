@@ -12,25 +12,24 @@ func resetCommand(a *app) *cobra.Command {
 	run := runFlags{
 		done: "reset", leftOut: "is left as it is", onlyShown: true,
 		asks: question{"Remove all this? It cannot be undone.", "not reset", "--confirm=NAME"},
-		lock: lockFlags{noQuorumFix: "bring them back; if they are gone for good, --without-lock does without"},
+		lock: lockFlags{noQuorumFix: "bring them back; if they are gone for good, use --without-lock"},
 	}
 	c := &cobra.Command{
 		Use:   "reset [HOST…]",
 		Short: "Remove what drover made, from the hosts named or from all",
-		Long: `reset removes what drover made on the hosts named, or on all of them, and nothing
-else: its units, binaries and files, etcd's and containerd's data, pods and their
-logs, Calico's and kube-proxy's rules, links and routes. OS packages, files of others
-and running kernel settings stay, and so does what is mounted below drover's
-directories. etcd's snapshots and the API's audit log stay as well, and are named,
-unless --with-backups is given. When the whole cluster is reset, its neighbors go from
-the BIG-IPs that drover configures; the BGP process there stays.
+		Long: `reset removes what drover installed on the named hosts, or on all: its units, binaries
+and files, etcd's and containerd's data, pods and their logs, and Calico's and
+kube-proxy's rules, links and routes. It keeps OS packages, other files, current
+kernel settings, and anything mounted below drover's directories. It also keeps and
+lists etcd's snapshots and the API's audit log, unless --with-backups is given.
+Resetting the whole cluster removes its neighbors from the BIG-IPs that drover
+configures, but not their BGP process.
 
-It shows what it would remove and asks for the cluster's name. It refuses while
-workloads run there, or may run there, unless --with-workloads is given, and for a
-part of the masters when etcd would lose its quorum. Before the etcd of a part of them
-is taken off the others', a verified snapshot is taken on one that stays. Cut off, it is
-run again and goes on. Like apply it holds the fleet's lock; where more than half of the masters
-are gone for good and nobody can have it, --without-lock does without.`,
+It shows what it would remove and asks for the cluster's name. It refuses if workloads
+run or may run there, unless --with-workloads is given. When only some masters are
+reset, it refuses if etcd would lose its quorum, and first takes a verified snapshot
+on a master that stays. If it is interrupted, run it again. Like apply it holds the
+fleet's lock; if too many masters are permanently lost for that, use --without-lock.`,
 		RunE: func(c *cobra.Command, hosts []string) error {
 			if err := a.requireOperator("resets nothing", "drover reset"); err != nil {
 				return err
@@ -50,15 +49,15 @@ are gone for good and nobody can have it, --without-lock does without.`,
 			o.Hosts, run.yes, run.overview = unique(hosts), confirm != "", a.view.Reset
 			err = a.operate(c, cluster, o, run)
 			if err == nil && len(hosts) > 0 {
-				a.view.Note("next: `drover node replace NAME` makes such a host anew; one that is not to come back is deleted from the inventory")
+				a.view.Note("next: `drover node replace NAME` reinstalls such a host; otherwise delete it from the inventory")
 			}
 			return err
 		},
 	}
-	c.Flags().BoolVar(&o.WithWorkloads, "with-workloads", false, "go on although workloads run there, or may")
+	c.Flags().BoolVar(&o.WithWorkloads, "with-workloads", false, "proceed even if workloads run, or may run, on the hosts")
 	c.Flags().BoolVar(&o.WithBackups, "with-backups", false, "remove etcd's snapshots and the API's audit log, too")
 	c.Flags().StringVar(&confirm, "confirm", "", "the cluster's `name`, given here instead of when asked for")
-	c.Flags().BoolVar(&run.lock.without, "without-lock", false, "go on where too few masters are left to hold the fleet's lock; see that nobody else works on these hosts")
+	c.Flags().BoolVar(&run.lock.without, "without-lock", false, "proceed if too few masters are left to hold the fleet's lock; make sure that no other run changes these hosts")
 	run.lock.add(c)
 	return c
 }

@@ -136,7 +136,7 @@ func (r *runner) approveAndLock(ctx context.Context) error {
 		contended, err := r.reviewPlan(ctx)
 		switch {
 		case contended: // do not ask about half of another run's changes
-			r.app.view.Note("another run is at work, or was since this one has looked: this one looks again after it")
+			r.app.view.Note("another drover run is changing this cluster, or just has: waiting for it, then planning again")
 		case err != nil || len(r.plan.Pending()) == 0:
 			return err
 		default:
@@ -231,10 +231,10 @@ func (r *runner) planAgain() error {
 	}
 	r.warn(p, r.plan)
 	if len(drift) > 0 && r.yes && r.onlyShown {
-		return errors.New("nothing was removed: another drover changed what there is to remove in the meantime: run it again and look at it")
+		return errors.New("nothing was removed: another drover changed what there is to remove in the meantime: run it again and review the new plan")
 	}
 	if r.plan, r.shown = p, len(drift) == 0; !r.shown {
-		r.app.view.Note("another run has changed something in the meantime: this is what there is to do now")
+		r.app.view.Note("another run changed the cluster: this is the new plan")
 		r.approved = r.autoApproved()
 	}
 	if !r.approved {
@@ -266,10 +266,10 @@ func (r *runner) report(result provision.Result) error {
 		return err
 	}
 	if names := r.plan.StillListed(); len(names) > 0 {
-		v.Warn("the inventory still names %s: take that out of it, or the next apply has it join again", strings.Join(names, ", "))
+		v.Warn("the inventory still names %s: remove it there, or the next apply adds it again", strings.Join(names, ", "))
 	}
 	if r.plan.Bootstraps() {
-		v.Note("next: `drover kubeconfig` lets kubectl in, and `drover status` shows how the cluster is")
+		v.Note("next: `drover kubeconfig` sets up kubectl, and `drover status` shows the cluster's health")
 	}
 	return err
 }

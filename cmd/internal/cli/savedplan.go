@@ -61,7 +61,7 @@ func readApproval(args []string) (*approval, error) {
 	}
 	if ap.plan, err = plan.Decode(content); err != nil {
 		// Do not suggest overwriting this path: it may be an unrelated file.
-		return nil, fmt.Errorf("%s is no plan to apply: %w\n`drover plan --out FILE` saves one", ap.path, err)
+		return nil, fmt.Errorf("%s is not a valid plan: %w\n`drover plan --out FILE` saves one", ap.path, err)
 	}
 	return ap, nil
 }
@@ -87,10 +87,10 @@ func (ap *approval) covers(p plan.Plan) error {
 		return err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s is not what there is to do now, so nothing was touched:\n", ap.path)
+	fmt.Fprintf(&b, "%s is out of date, so nothing was touched:\n", ap.path)
 	for _, line := range listing.First(drift, maxDrift) {
 		fmt.Fprintf(&b, "  %s\n", line)
 	}
-	fmt.Fprintf(&b, "make it anew with `drover plan --out %s%s`, look at it, and apply that", ap.path, ap.flags)
+	fmt.Fprintf(&b, "save a new one with `drover plan --out %s%s`, review it, and apply that", ap.path, ap.flags)
 	return errors.New(b.String())
 }

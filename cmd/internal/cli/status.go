@@ -16,11 +16,11 @@ func statusCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show how the cluster is: components, certificates, etcd, nodes, BGP, differences",
-		Long: `status looks at every host, at etcd, at the API and at the BIG-IPs that drover may
-read, and tells what is well and what is not; what it cannot look at it calls not
-known. For what apply would refuse to begin, as a machine that is not the member of its
-name, it says what to do, and shows all else. It only looks. Exit code 0: all is well;
-2: something is not; 69: a host is away.`,
+		Long: `status reports the health of every host, etcd, the API and the readable BIG-IPs. What
+it cannot read is shown as not known. Where apply would refuse to run, for example
+because a different machine has a member's name, status gives the fix and still shows
+the rest. It changes nothing. Exit code 0: healthy; 2: there are problems; 69: a host
+is unreachable.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return inspect(c.Context(), a, func(o *status.Observation) (bool, error) {

@@ -11,24 +11,24 @@ func upgradeCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "upgrade",
 		Short: "Install the versions that the inventory sets, while pods run on",
-		Long: `upgrade brings all hosts to the versions of Kubernetes, etcd, containerd, runc, the CNI
-plugins and CoreDNS that the inventory sets, while the cluster serves and pods run on.
-Of Kubernetes these are patch releases, as from 1.37.2 to 1.37.3. Other commands leave
-each host on the versions that it has, and tell that an upgrade waits.
+		Long: `upgrade brings all hosts to the inventory's versions of Kubernetes, etcd, containerd,
+runc, the CNI plugins and CoreDNS, while the cluster serves and pods keep running. For
+Kubernetes it supports patch releases, such as 1.37.2 to 1.37.3. Other commands keep
+each host's versions and report the pending upgrade.
 
-First the new releases are installed on all hosts, beside those in use. Then it goes on
-in this order: etcd, the API servers, and the controller managers and schedulers, one
-master after the other; then containerd, kubelet and kube-proxy, on one host alone, and
-then in waves that grow to a tenth of the hosts; CoreDNS last. A wave begins when the
-nodes of the one before are Ready again. No node is drained.
+It first installs the new releases on all hosts, beside those in use. Then it switches
+etcd, the API servers, and the controller managers and schedulers, one master at a
+time; then containerd, kubelet and kube-proxy, first on one host and then in waves of
+up to a tenth of the hosts; and CoreDNS last. A wave starts when the nodes of the
+previous one are Ready. No node is drained.
 
-What does not run with its new release is switched back to the one before, and no other
-host is begun. Run again after it was cut off, it goes on. Whatever else differs from
-the inventory is done as well.
+A component that fails with its new release is rolled back, and no further host is
+started. If the upgrade is interrupted, run it again. Other differences from the
+inventory are applied too.
 
-Like apply, it shows what it would do and asks; "drover plan --upgrade" only shows it. It
-refuses while a master cannot be reached, or etcd cannot do without one of its members.
-Nodes that cannot be reached are left out, and the next run upgrades them.`,
+Like apply, it shows its plan and asks; "drover plan --upgrade" only shows it. It
+refuses while a master is unreachable or etcd cannot spare a member. Unreachable nodes
+are skipped, and the next run upgrades them.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			run.yes = run.yes || a.nonInteractive // safe to approve: it removes no host

@@ -84,7 +84,7 @@ func capacityOf() readiness.CapacityReport {
 			Fix: "mend it, or set a later day", At: at,
 		}},
 		Away:     map[string]error{"kube-node-9": errors.New("dial tcp 10.90.0.29:22: i/o timeout\n\x1b[31m" + markup)},
-		Warnings: []string{"the cluster could not be asked what its pods ask for: hunter2 was refused"},
+		Warnings: []string{"the cluster could not be asked for its pods' requests: hunter2 was refused"},
 	}
 }
 

@@ -84,10 +84,10 @@ func hurt(s status.Status) status.Status {
 	f5 := &s.BGP.BigIPs[0]
 	f5.Sessions[last].AtHost = &status.BGPEnd{State: "Active", Reason: "Socket: Connection refused"}
 	f5.Sessions[last].AtBigIP = &status.BGPEnd{State: "none"}
-	f5.Sessions[other].AtHost, f5.Sessions[other].Why = nil, "the host is away"
+	f5.Sessions[other].AtHost, f5.Sessions[other].Why = nil, "the host is unreachable"
 	f5.Findings = []status.BGPFinding{{Kind: "no-session", Host: name, Text: "10.90.0.22 is not among the neighbors"}}
 	s.BGP.Mesh[0] = status.MeshStatus{Host: s.BGP.Mesh[0].Host, Up: s.BGP.Mesh[0].Want - 1, Want: s.BGP.Mesh[0].Want, Down: []string{name + ": Connect"}}
-	s.BGP.Mesh[other] = status.MeshStatus{Host: s.Hosts[other].Name, Why: "the host is away"}
+	s.BGP.Mesh[other] = status.MeshStatus{Host: s.Hosts[other].Name, Why: "the host is unreachable"}
 	s.BGP.Others = []status.OtherSession{{Host: "kube-master-1", Peer: "192.0.2.9", BGPEnd: status.BGPEnd{State: "Established", Since: "12:00:00"}}}
 	s.Strangers = []string{"kube-node-old"}
 	s.Inventory.Pending = []status.Pending{

@@ -26,7 +26,7 @@ func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 		if kept.Kubernetes == a.Cluster.Kubernetes && kept.Etcd.Version == a.Cluster.Etcd.Version {
 			return kept, a.refuse(a.Cluster.Assumed().Err())
 		}
-		a.Warnings = append(a.Warnings, wrong.Summary+"; the cluster has another release: if that takes it, all is well")
+		a.Warnings = append(a.Warnings, wrong.Summary+"; the cluster runs another release: ignore this if that release accepts it")
 	}
 	return kept, nil
 }

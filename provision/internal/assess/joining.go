@@ -110,22 +110,22 @@ func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
 	one.FormerNode, one.Elsewhere = node.UID, one.IsElsewhere(at, node)
 	switch {
 	case unknown && one.Elsewhere:
-		return one, fmt.Errorf("%s cannot be replaced: whether the machine before still runs is not known while the cluster's API cannot be asked\n  fix: mend the API, for instance by `drover apply` with its former address in the inventory", j.Name)
+		return one, fmt.Errorf("%s cannot be replaced: whether the machine before still runs is not known while the cluster's API cannot be asked\n  fix: repair the API, for instance by `drover apply` with its former address in the inventory", j.Name)
 	case a.State.API.NodesErr != nil && !unknown:
 		return one, a.State.API.NodesErr
 	}
 	if err := one.Runs(at, status, node); err != nil {
-		return one, fmt.Errorf("%s cannot be replaced: %w\n  fix: power that machine off for good and wait until nothing is heard of it; or, with its former address in the inventory, run `drover node remove %[1]s`, which resets it, and let the other one join by `drover apply`", j.Name, err)
+		return one, fmt.Errorf("%s cannot be replaced: %w\n  fix: power that machine off for good and wait until its heartbeats have stopped; or, with its former address in the inventory, run `drover node remove %[1]s`, which resets it, and let the other one join by `drover apply`", j.Name, err)
 	}
 	if one.Elsewhere {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("the machine that was %s is not reset: see that it does not come back with its disk, as its kubelet would speak for the new one, and it holds the cluster's keys", j.Name))
+		a.Warnings = append(a.Warnings, fmt.Sprintf("the machine that was %s is not reset: keep it off or wipe its disk, because it would run as the same node and holds the cluster's keys", j.Name))
 	}
 	return one, nil
 }
 
 // quorumRefusal explains why an etcd member cannot be removed, and how to fix that.
 func quorumRefusal(done, name string, s etcd.Status, err error) error {
-	fix := fmt.Sprintf("bring back who does not answer; then it can be %s", done)
+	fix := fmt.Sprintf("bring back the members that do not answer; then it can be %s", done)
 	if s.Quorum().Voters == 1 {
 		fix = "its data is nowhere else: bring its machine back; a cluster of three masters can do without one of them"
 	}

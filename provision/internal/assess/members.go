@@ -26,7 +26,7 @@ func (a *assessor) discoverMembers() error {
 	}
 	a.warnOfAPI()
 	if state.Etcd.Err != nil {
-		a.warnUnobserved(fmt.Sprintf("etcd could not be asked who its members are: %v", state.Etcd.Err))
+		a.warnUnobserved(fmt.Sprintf("etcd's members could not be listed: %v", state.Etcd.Err))
 	}
 	probed := a.Scope.Names()
 	inScope := slices.DeleteFunc(slices.Clone(state.Members), func(m cluster.Member) bool { return !probed[m.Name] })
@@ -41,7 +41,7 @@ func (a *assessor) discoverMembers() error {
 		a.Kept.Known = append(a.Kept.Known, m.Address)
 	}
 	if err := state.API.PeersErr; err != nil && state.API.NodesErr == nil {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("which BGP sessions hosts have with BIG-IPs could not be asked: %v", err))
+		a.Warnings = append(a.Warnings, fmt.Sprintf("Calico's BGP peers could not be listed: %v", err))
 	}
 	if a.Scope.Partial(a.Cluster) { // the warnings below concern the whole cluster
 		return a.findJoiningMasters()
@@ -76,7 +76,7 @@ func undeclaredPeerings(c *inventory.Cluster, peers map[string]bool) (unlisted, 
 }
 
 func unlistedWarning(m cluster.Member) string {
-	return fmt.Sprintf("%s is a member but the inventory does not name it: kept; `drover node remove %[1]s` removes it", m.Name)
+	return fmt.Sprintf("%s is in the cluster but not in the inventory: drover leaves it alone; `drover node remove %[1]s` removes it", m.Name)
 }
 
 // unlistedMembers returns the members that stay in load balancers and peerings although the inventory lacks them. If

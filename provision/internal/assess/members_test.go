@@ -49,7 +49,7 @@ func TestKeep(t *testing.T) {
 			t.Error(diff)
 		}
 	}
-	if got, want := unlistedWarning(m3), "m3 is a member but the inventory does not name it: kept; `drover node remove m3` removes it"; got != want {
+	if got, want := unlistedWarning(m3), "m3 is in the cluster but not in the inventory: drover leaves it alone; `drover node remove m3` removes it"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

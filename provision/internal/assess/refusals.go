@@ -21,7 +21,7 @@ func IsRefused(all []Refusal, host string) bool {
 }
 
 // ErrNoKeys means that the API and etcd cannot be queried because no master provided credentials.
-var ErrNoKeys = errors.New("not known: it takes the cluster's keys, and no master that was reached has given them")
+var ErrNoKeys = errors.New("not known: no reachable master provided the cluster's credentials")
 
 // refuse returns err. With Request.Inspect it records err as a refusal and returns nil, provided that a host was
 // probed.

@@ -22,7 +22,7 @@ func (a *assessor) warnOfCluster() {
 // warnOfKeys warns if private keys had to be read because the master could not sign a client certificate.
 func (a *assessor) warnOfKeys() {
 	if why := a.State.KeysRead; why != nil {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("the cluster's keys were read to look at it, as %v", why))
+		a.Warnings = append(a.Warnings, fmt.Sprintf("the cluster's private keys had to be read, because %v", why))
 	}
 }
 
@@ -43,7 +43,7 @@ func (a *assessor) warnOfExcluded() {
 		if m.Excluded == "" || partial && !a.Scope.Targets[m.Name] || a.Scope.Leaves(m.Name) || a.Scope.Replaces(m.Name) {
 			continue
 		}
-		a.Warnings = append(a.Warnings, fmt.Sprintf("%s is a node that a removal has begun with and not ended: it is %s. `drover node uncordon %[1]s` has it serve again, `drover node remove %[1]s` goes on",
+		a.Warnings = append(a.Warnings, fmt.Sprintf("%s has an unfinished removal: it is %s. `drover node uncordon %[1]s` has it serve again, `drover node remove %[1]s` goes on",
 			m.Name, m.Excluded))
 	}
 }
@@ -63,13 +63,13 @@ func (a *assessor) warnOfNotReset() {
 		return
 	}
 	if err := a.State.Runs.Err; err != nil {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("whether a machine was removed without being reset whose name another is to have could not be asked: %v", err))
+		a.Warnings = append(a.Warnings, fmt.Sprintf("cannot check the history for removed machines with the name of a joining host: %v", err))
 	}
 	removed := history.Unreset(a.State.Runs.All)
 	for _, h := range joins {
 		for _, r := range removed {
 			if r.Name == h.Name && (r.ID == "" || r.ID != a.State.Probes[h.Name].MachineID) {
-				a.Warnings = append(a.Warnings, fmt.Sprintf("another machine that was %s was removed on %s and not reset since: when it comes back with its disk, its kubelet speaks for the new one as well, and runs its pods a second time. Reset it where it is, or see that it stays off",
+				a.Warnings = append(a.Warnings, fmt.Sprintf("another machine that was %s was removed on %s and not reset since: if it boots again, both machines run as the same node. Reset it, or keep it off",
 					h.Name, r.When.UTC().Format("2006-01-02")))
 			}
 		}

@@ -27,5 +27,5 @@ const maxUnreachable = 10
 func (m manyUnreachable) Unwrap() []error { return m }
 
 func (m manyUnreachable) Error() string {
-	return fmt.Sprintf("%v\nand %d more hosts are away", errors.Join(m[:maxUnreachable]...), len(m)-maxUnreachable)
+	return fmt.Sprintf("%v\nand %d more hosts are unreachable", errors.Join(m[:maxUnreachable]...), len(m)-maxUnreachable)
 }
