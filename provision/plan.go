@@ -96,8 +96,9 @@ func (c *Client) observe(ctx context.Context, o operation.Operation, inspect boo
 	if err != nil {
 		return assess.Result{}, nil, err
 	}
+	widens := func(s *observed.State) bool { return !scope.Covers(o.Scope(c.cluster, s)) }
 	state, err := c.source(c.cluster).Collect(ctx, observed.Request{
-		Scope: scope, Resets: resets, Keys: render.bundle, Inspect: inspect,
+		Scope: scope, Resets: resets, Keys: render.bundle, Inspect: inspect, Widens: widens,
 		Wanted: func() resource.Set { return render.beforeProbes(ctx) },
 	})
 	if err != nil {
@@ -108,7 +109,7 @@ func (c *Client) observe(ctx context.Context, o operation.Operation, inspect boo
 		Cluster: c.cluster, Scope: scope, State: state, Inspect: inspect,
 		Renderable: func(found assess.Result) error { return render.afterProbes(ctx, found) },
 	})
-	if err == nil && !scope.Covers(o.Scope(c.cluster, state)) {
+	if err == nil && widens(state) {
 		return c.observe(ctx, o, inspect)
 	}
 	return found, render, err

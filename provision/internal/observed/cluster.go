@@ -40,7 +40,7 @@ func (c *collector) askCluster(ctx context.Context) {
 	if c.newcomers() {
 		c.askRuns(ctx)
 	}
-	if c.want.Workloads {
+	if c.want.Workloads && (c.want.Widens == nil || !c.want.Widens(c.State)) {
 		c.API.Load, c.API.LoadErr = c.State.Access.Load(ctx)
 	}
 	c.API.Objects = c.prefetched()

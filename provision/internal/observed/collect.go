@@ -41,6 +41,8 @@ type Request struct {
 	Resets []reset.Host
 	// Inspect observes a cluster also by those of the hosts that are not of another one.
 	Inspect bool
+	// Widens reports whether the caller will observe again with more hosts. Pods are then not listed yet. It may be nil.
+	Widens func(*State) bool
 }
 
 // errNotAsked is what is known of something that a request does not ask for.
