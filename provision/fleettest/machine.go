@@ -115,7 +115,6 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle("drover-etcd-snapshot", h.snapshot)
 	m.Handle("drover-retire", h.retire)
 	m.Handle("drover-life", life)
-	m.Handle("drover-contents", fileContents)
 	m.Handle("drover-policy", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("drover-lasts", func(*hosttest.State, hosttest.Call) host.Result {
 		return host.Result{Stdout: []byte("NRestarts=0\nExecMainStartTimestampMonotonic=1000000\n86400.00 80000.00\n")}

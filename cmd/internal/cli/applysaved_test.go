@@ -154,7 +154,7 @@ func (b *bare) drover(input string, args ...string) (code int, stdout, stderr st
 func (b *bare) touched() bool {
 	defer b.machine.Forget()
 	return slices.ContainsFunc(b.machine.Ops(), func(o hosttest.Op) bool {
-		return !looksAtLock(o) && (!slices.Equal(o.Argv, []string{"sh", "-s"}) || o.Exit != 0)
+		return !looksAtLock(o) && o.Argv[0] != "drover-contents" && (!slices.Equal(o.Argv, []string{"sh", "-s"}) || o.Exit != 0)
 	})
 }
 

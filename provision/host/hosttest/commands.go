@@ -21,6 +21,7 @@ func usualCommands() map[string]Handler {
 		"drover-place":       place,
 		"drover-lock":        scripted,
 		"drover-history":     scripted,
+		"drover-contents":    fileContents,
 		"systemctl":          systemctl,
 		"sysctl":             sysctl,
 		"sha256sum":          sha256sum,

@@ -1,4 +1,4 @@
-package fleettest
+package hosttest
 
 import (
 	"encoding/base64"
@@ -6,11 +6,10 @@ import (
 	"strconv"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
 // fileContents simulates the script that reads the files whose changed lines a plan shows.
-func fileContents(s *hosttest.State, c hosttest.Call) host.Result {
+func fileContents(s *State, c Call) host.Result {
 	limit, err := strconv.Atoi(c.Argv[1])
 	if err != nil {
 		return host.Result{Exit: 1, Stderr: []byte(err.Error())}
