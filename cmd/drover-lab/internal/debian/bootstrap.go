@@ -81,6 +81,9 @@ func Bootstrap(ctx context.Context, target string, o Options) error {
 		cmd.Stderr = io.MultiWriter(&tail, o.Log)
 	}
 	if err := cmd.Run(); err != nil {
+		if ctx.Err() != nil {
+			err = context.Cause(ctx) // instead of "signal: killed"
+		}
 		return errors.Join(
 			fmt.Errorf("mmdebstrap %s: %w\n%s", filepath.Base(target), err, lastLines(tail.String(), 15)),
 			os.RemoveAll(target))

@@ -1,12 +1,23 @@
 package debian
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 )
+
+func TestBootstrapSaysWhyItWasStopped(t *testing.T) {
+	late := errors.New("not finished in time")
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(late)
+	if err := Bootstrap(ctx, filepath.Join(t.TempDir(), "root"), Options{Suite: Bookworm}); !errors.Is(err, late) {
+		t.Errorf("got %v, want %v", err, late)
+	}
+}
 
 func TestAptSources(t *testing.T) {
 	write := func(t *testing.T, dir, name, content string) string {

@@ -35,8 +35,8 @@ type Image struct {
 	Apt    string // the apt repository that fits it; only Host has one
 }
 
-// buildLimit bounds the making of one image, a slow Debian mirror included.
-const buildLimit = 15 * time.Minute
+// buildLimit bounds the making of one image, with a slow Debian mirror or on a busy machine.
+const buildLimit = 30 * time.Minute
 
 // Ensure returns the image of that kind, built now if the cache has none of
 // this recipe; building is called first then. The build's own output goes to log.
@@ -58,7 +58,8 @@ func Ensure(ctx context.Context, cache string, kind Kind, log io.Writer, buildin
 		return img, nil
 	}
 	building()
-	ctx, cancel := context.WithTimeout(ctx, buildLimit)
+	ctx, cancel := context.WithTimeoutCause(ctx, buildLimit,
+		fmt.Errorf("not finished within %s: check the Debian mirror and the load of this machine, then try again", buildLimit))
 	defer cancel()
 	if err := recipe.build(ctx, dir, log); err != nil {
 		return Image{}, fmt.Errorf("image %s: %w", kind, err)
