@@ -64,6 +64,9 @@ func states(ctx context.Context, found assess.Result, wanted resource.Set) (map[
 				if errs[i] != nil || states[i].IsUnknown() && found.State.Phase == identity.Existing {
 					states[i] = plan.Unseen()
 				}
+				if states[i].Equal(items[i].Want) {
+					states[i] = items[i].Want // only differences take memory
+				}
 			}
 		})
 	}

@@ -149,7 +149,8 @@ func Diff(cluster string, want []Item, have map[ID]State) (Plan, error) {
 	}
 	p := Plan{SchemaVersion: SchemaVersion, Cluster: cluster, Changes: make([]Change, 0, len(sorted))}
 	changed := map[ID]bool{}
-	for _, item := range sorted {
+	for _, n := range sorted {
+		item := want[n]
 		before, seen := have[item.ID]
 		if !seen {
 			return Plan{}, fmt.Errorf("plan: %s was not observed", item.ID)
@@ -200,9 +201,9 @@ func first(of []ID, changed map[ID]bool) (ID, bool) {
 	return "", false
 }
 
-// order sorts items so that each follows what it needs, and otherwise keeps the
+// order returns the indices of items so that each follows what it needs, and otherwise keeps the
 // order they were given in.
-func order(items []Item) ([]Item, error) {
+func order(items []Item) ([]int, error) {
 	index := make(map[ID]int, len(items))
 	for n, i := range items {
 		if _, twice := index[i.ID]; twice {
@@ -212,7 +213,7 @@ func order(items []Item) ([]Item, error) {
 	}
 	const visiting, done = 1, 2
 	mark := make([]byte, len(items))
-	sorted := make([]Item, 0, len(items))
+	sorted := make([]int, 0, len(items))
 	var path []ID
 	var visit func(n int) error
 	visit = func(n int) error {
@@ -236,7 +237,7 @@ func order(items []Item) ([]Item, error) {
 			}
 		}
 		mark[n], path = done, path[:len(path)-1]
-		sorted = append(sorted, *i)
+		sorted = append(sorted, n)
 		return nil
 	}
 	for n := range items {

@@ -94,7 +94,11 @@ type Joins struct {
 // builder collects the resources.
 type builder struct {
 	Inputs
-	out []resource.Resource
+	out   []resource.Resource
+	items []plan.Item // of out, in the same order
+	// the latest wanted state by kind and name; hosts that want the same share one map
+	wants  map[string]plan.State
+	kernel resource.Sysctls // the same on all hosts
 	// dependencies of the releases on the current host
 	forReleases []plan.ID
 	// items and release versions of the current host
@@ -112,18 +116,28 @@ func newBuilder(in Inputs) *builder {
 	if in.Run == nil {
 		in.Run = func() string { return "" }
 	}
-	return &builder{Inputs: in, versions: map[string]string{}}
+	return &builder{Inputs: in, versions: map[string]string{}, wants: map[string]plan.State{}}
 }
 
 // Build returns all resources of the cluster.
 func Build(in Inputs) ([]resource.Resource, error) {
+	set, err := build(in)
+	return set.Resources, err
+}
+
+// itemsPerHost is about how many resources a kube-node adds, with those in the API.
+const itemsPerHost = 34
+
+func build(in Inputs) (resource.Set, error) {
 	b := newBuilder(in)
 	if err := b.calico(); err != nil {
-		return nil, err
+		return resource.Set{}, err
 	}
-	for _, h := range b.hosts(in.Cluster.Hosts()) {
+	hosts := b.hosts(in.Cluster.Hosts())
+	b.items = slices.Grow(b.items, itemsPerHost*len(hosts))
+	for _, h := range hosts {
 		if err := b.host(h); err != nil {
-			return nil, fmt.Errorf("%s: %w", h.Name, err)
+			return resource.Set{}, fmt.Errorf("%s: %w", h.Name, err)
 		}
 	}
 	for _, h := range in.Cluster.Hosts() { // also for hosts that cannot be reached, because a Node is an API object
@@ -133,11 +147,11 @@ func Build(in Inputs) ([]resource.Resource, error) {
 	}
 	b.gates()
 	if err := b.objects(); err != nil {
-		return nil, err
+		return resource.Set{}, err
 	}
 	b.bigIPs()
 	b.versionsFiles()
-	return b.out, nil
+	return resource.Set{Resources: b.out, Items: b.items}, nil
 }
 
 func (b *builder) interrupted(host string) bool { return b.Interrupted != nil && b.Interrupted(host) }
@@ -153,6 +167,11 @@ func (b *builder) add(r resource.Resource) plan.Item {
 		r = u.WithDigest()
 	}
 	item := r.Item()
+	if last := b.wants[item.ID.What()]; last.Equal(item.Want) {
+		item.Want = last
+	} else {
+		b.wants[item.ID.What()] = item.Want
+	}
 	switch r := r.(type) {
 	case resource.Artifact:
 		b.versions[r.Component] = r.Version
@@ -160,13 +179,13 @@ func (b *builder) add(r resource.Resource) plan.Item {
 	case resource.File, resource.Dir, resource.Shared, resource.Certificate, resource.Packages, resource.Sysctls, resource.Unit:
 		b.own = append(b.own, item)
 	}
-	b.out = append(b.out, r)
+	b.out, b.items = append(b.out, r), append(b.items, item)
 	return item
 }
 
 // host adds all resources of a host. On a master, the control plane comes before the kubelet.
 func (b *builder) host(h inventory.Host) error {
-	b.own, b.versions = nil, map[string]string{}
+	b.own, b.versions = b.own[:0], map[string]string{}
 	if err := b.all(h); err != nil {
 		return err
 	}
@@ -257,8 +276,12 @@ func (b *builder) system(h inventory.Host, needs []plan.ID) ([]plan.ID, error) {
 		if f.Path != manifests.SysctlPath {
 			continue
 		}
-		values, optional := sysctls(f.Content)
-		ids = append(ids, b.add(resource.Sysctls{Host: h.Name, Values: values, Optional: optional, Needs: ids}).ID)
+		if b.kernel.Values == nil {
+			b.kernel.Values, b.kernel.Optional = sysctls(f.Content)
+		}
+		own := b.kernel
+		own.Host, own.Needs = h.Name, ids
+		ids = append(ids, b.add(own).ID)
 	}
 	return ids, nil
 }

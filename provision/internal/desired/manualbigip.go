@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -135,6 +136,9 @@ func throttle(every time.Duration, tell func(string)) func(string) {
 // ByHand returns the state of each manually configured BIG-IP, from the sessions in a plan and the
 // outcomes of a run, if there was one.
 func ByHand(c *inventory.Cluster, p plan.Plan, run []report.Outcome) []plan.ByHand {
+	if !slices.ContainsFunc(c.BigIPs, func(f5 inventory.BigIP) bool { return f5.Manage == inventory.ManageManual }) {
+		return nil
+	}
 	up := map[plan.ID]bool{}
 	for _, change := range p.Changes {
 		up[change.ID] = change.Action == plan.NoOp

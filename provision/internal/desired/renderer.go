@@ -18,9 +18,9 @@ func (r Renderer) All() (resource.Set, error) {
 	if r.Before != nil {
 		return *r.Before, nil
 	}
-	rs, err := Build(r.Inputs)
+	set, err := build(r.Inputs)
 	if err != nil {
 		return resource.Set{}, fmt.Errorf("what the inventory asks for: %w", err)
 	}
-	return resource.Set{}.With(rs...), nil
+	return set, nil
 }

@@ -222,7 +222,7 @@ func TestWhoseFileHasChanged(t *testing.T) {
 		"a unit was enabled meanwhile": {"no", "yes", "yes", "no"},
 		"all were read meanwhile":      {"yes", "yes", "no", "no"},
 	} {
-		s := Snapshot{Units: map[string]Unit{}}
+		s := parser{Snapshot{Units: map[string]Unit{}}, &interner{}}
 		s.units("Id=init.scope\nNeedDaemonReload=" + test.before + "\n\nId=kubelet.service\nNeedDaemonReload=" + test.kubelet + "\n\nId=init.scope\nNeedDaemonReload=" + test.after + "\n")
 		if d := cmp.Diff(map[string]Unit{"kubelet.service": {Reload: test.want == "yes"}}, s.Units); d != "" {
 			t.Errorf("%s: -want +got:\n%s", name, d)

@@ -13,23 +13,23 @@ import (
 )
 
 // parse parses the output of a probe.
-func parse(out host.Output) (Snapshot, error) {
-	s := Snapshot{
+func parse(out host.Output, shared *interner) (Snapshot, error) {
+	s := parser{interner: shared, Snapshot: Snapshot{
 		Files: map[string]File{}, Dirs: map[string]File{}, Texts: map[string]string{},
 		Units: map[string]Unit{}, Sysctls: map[string]string{}, Commands: map[string]bool{},
-	}
+	}}
 	for _, part := range out.Sections {
 		if part.Name == "trouble" { // what was not seen may be there
-			return s, errors.New(part.Args)
+			return s.Snapshot, errors.New(part.Args)
 		}
 		if err := s.section(part.Name, part.Body); err != nil {
-			return s, fmt.Errorf("section %s: %w", part.Name, err)
+			return s.Snapshot, fmt.Errorf("section %s: %w", part.Name, err)
 		}
 	}
-	return s, nil
+	return s.Snapshot, nil
 }
 
-func (s *Snapshot) section(name, body string) error {
+func (s *parser) section(name, body string) error {
 	switch name {
 	case "values":
 		s.values(body)
@@ -41,15 +41,15 @@ func (s *Snapshot) section(name, body string) error {
 		for _, name := range strings.Fields(body) {
 			u := s.Units[name]
 			u.Proxy = true
-			s.Units[name] = u
+			s.Units[s.intern(name)] = u
 		}
 	case "commands":
 		for _, c := range strings.Fields(body) {
-			s.Commands[c] = true
+			s.Commands[s.intern(c)] = true
 		}
 	case "bird":
 		if !strings.HasPrefix(body, noBIRD) {
-			s.BIRD = strings.TrimRight(body, "\n")
+			s.BIRD = strings.Clone(strings.TrimRight(body, "\n"))
 		}
 	default:
 		return fmt.Errorf("unknown section")
@@ -59,7 +59,7 @@ func (s *Snapshot) section(name, body string) error {
 
 // values parses the output of head for several files: the name of each file in the form `==> NAME
 // <==`, followed by its first line.
-func (s *Snapshot) values(body string) {
+func (s *parser) values(body string) {
 	var of string
 	for line := range strings.Lines(body) {
 		line = strings.TrimRight(line, "\n")
@@ -73,15 +73,15 @@ func (s *Snapshot) values(body string) {
 		key, sysctl := strings.CutPrefix(of, sysctls)
 		switch {
 		case of == machineID:
-			s.MachineID = line
+			s.MachineID = strings.Clone(line)
 		case of == hostname:
-			s.Hostname = line
+			s.Hostname = strings.Clone(line)
 		case of == memory:
 			s.Memory = memTotal(line)
 		case of == processors:
 			s.CPUs = ranges(line)
 		case sysctl:
-			s.Sysctls[strings.ReplaceAll(key, "/", ".")] = strings.Join(strings.Fields(line), " ")
+			s.Sysctls[s.intern(strings.ReplaceAll(key, "/", "."))] = s.intern(strings.Join(strings.Fields(line), " "))
 		}
 	}
 }
@@ -117,42 +117,21 @@ func ranges(line string) (n int) {
 }
 
 // files parses the properties of files, their digests, and the lines of text files, in any order.
-func (s *Snapshot) files(body string) error {
-	sums, links, texts := map[string]string{}, map[string]string{}, map[string][]string{}
+func (s *parser) files(body string) error {
+	if len(s.Files) == 0 {
+		s.Files = make(map[string]File, strings.Count(body, "\n=8")+strings.Count(body, "\n=a")) // regular files and links
+	}
 	err := eachLine(body, func(line string) error {
-		if is, ok := strings.CutPrefix(line, "="); ok {
-			return s.file(is)
+		if stat, ok := strings.CutPrefix(line, "="); ok {
+			return s.file(stat)
 		}
-		if link, ok := strings.CutPrefix(line, ">"); ok {
-			name, target, _ := strings.Cut(link, "\x00")
-			links[name] = target
-			return nil
-		}
-		if name, text, ok := strings.Cut(line, "\x00"); ok {
-			texts[name] = append(texts[name], text)
-			return nil
-		}
-		name, sum, err := digest(line)
-		sums[name] = sum
-		return err
+		return nil
 	})
 	if err != nil {
 		return err
 	}
-	for name, sum := range sums {
-		if f, ok := s.Files[name]; ok {
-			f.SHA256 = sum
-			s.Files[name] = f
-		}
-	}
-	for name, target := range links {
-		if f, ok := s.Files[name]; ok {
-			f.Link = target
-			s.Files[name] = f
-		}
-	}
-	for name, lines := range texts {
-		s.Texts[name] = strings.Join(lines, "\n")
+	if err := s.contents(body); err != nil {
+		return err
 	}
 	for name, f := range s.Files {
 		if f.Size == 0 && f.Link == "" && isText(name) { // an empty file has no lines in the output
@@ -160,6 +139,48 @@ func (s *Snapshot) files(body string) error {
 		}
 	}
 	return nil
+}
+
+// contents adds link targets, digests and texts to the files that were parsed before.
+func (s *parser) contents(body string) error {
+	current, lines := "", make([]string, 0, 64) // the text file that is being read
+	flush := func() {
+		if len(lines) > 0 {
+			s.Texts[s.intern(current)] = s.intern(strings.Join(lines, "\n"))
+		}
+		lines = lines[:0]
+	}
+	defer flush()
+	return eachLine(body, func(line string) error {
+		name, text, isPair := strings.Cut(line, "\x00")
+		switch {
+		case line[0] == '=':
+		case line[0] == '>':
+			if f, ok := s.Files[name[1:]]; ok {
+				f.Link = s.intern(text)
+				s.Files[s.intern(name[1:])] = f // an assignment also replaces the key
+			}
+		case isPair:
+			if name != current {
+				flush()
+				current = name
+				if earlier, ok := s.Texts[name]; ok {
+					lines = append(lines, earlier)
+				}
+			}
+			lines = append(lines, text)
+		default:
+			name, sum, err := digest(line)
+			if err != nil {
+				return err
+			}
+			if f, ok := s.Files[name]; ok {
+				f.SHA256 = s.intern(sum)
+				s.Files[s.intern(name)] = f
+			}
+		}
+		return nil
+	})
 }
 
 func isText(name string) bool {
@@ -170,7 +191,7 @@ func isText(name string) bool {
 }
 
 // file parses a line of stat: mode (hexadecimal, with the file type), owner, size, stamp and name.
-func (s *Snapshot) file(line string) error {
+func (s *parser) file(line string) error {
 	fields := strings.SplitN(line, " ", 5)
 	if len(fields) != 5 {
 		return fmt.Errorf("line %q", line)
@@ -183,11 +204,11 @@ func (s *Snapshot) file(line string) error {
 	if err != nil {
 		return fmt.Errorf("line %q: %w", line, err)
 	}
-	name := fields[4]
+	name := s.intern(fields[4])
 	if !strings.HasPrefix(name, "/") { // a misread name would look like a missing file
 		return fmt.Errorf("line %q: the name is not absolute", line)
 	}
-	f := File{Mode: fs.FileMode(mode & 0o7777), Owner: fields[1], Size: size, Stamp: fields[3]}
+	f := File{Mode: fs.FileMode(mode & 0o7777), Owner: s.intern(fields[1]), Size: size, Stamp: strings.Clone(fields[3])}
 	const typeMask, typeDir, typeFile, typeLink = 0xf000, 0x4000, 0x8000, 0xa000
 	switch mode & typeMask {
 	case typeDir:
@@ -217,7 +238,7 @@ func digest(line string) (name, sum string, err error) {
 // This unit is queried before and after the others, because the state may change in between.
 const withoutFiles = "init.scope"
 
-func (s *Snapshot) units(body string) {
+func (s *parser) units(body string) {
 	enabled := false // a unit was enabled since the last daemon-reload
 	for _, block := range strings.Split(body, "\n\n") {
 		kv := pairs(block)
@@ -227,9 +248,9 @@ func (s *Snapshot) units(body string) {
 		if kv["Id"] == "" || kv["Id"] == withoutFiles {
 			continue
 		}
-		s.Units[kv["Id"]] = Unit{
-			Load: kv["LoadState"], Active: kv["ActiveState"], Sub: kv["SubState"], Enabled: kv["UnitFileState"],
-			Reload: kv["NeedDaemonReload"] == "yes", Fragment: kv["FragmentPath"],
+		s.Units[s.intern(kv["Id"])] = Unit{
+			Load: s.intern(kv["LoadState"]), Active: s.intern(kv["ActiveState"]), Sub: s.intern(kv["SubState"]), Enabled: s.intern(kv["UnitFileState"]),
+			Reload: kv["NeedDaemonReload"] == "yes", Fragment: s.intern(kv["FragmentPath"]),
 		}
 	}
 	if enabled {

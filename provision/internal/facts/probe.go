@@ -57,10 +57,11 @@ func Probe(ctx context.Context, h host.Reader, s Scope) (Snapshot, error) {
 }
 
 // Prober probes many hosts. It keeps the scripts of the last scopes, because most hosts of a cluster have
-// the same one.
+// the same one. Its snapshots share equal strings.
 type Prober struct {
-	mu     sync.Mutex
-	recent []recent
+	mu      sync.Mutex
+	recent  []recent
+	strings interner
 }
 
 type recent struct {
@@ -73,7 +74,7 @@ const mostRecent = 8
 
 // Probe probes a host.
 func (p *Prober) Probe(ctx context.Context, h host.Reader, s Scope) (Snapshot, error) {
-	snap, _, err := probe(ctx, h, p.script(s), len(s.Digested) > 0)
+	snap, _, err := probe(ctx, h, p.script(s), len(s.Digested) > 0, &p.strings)
 	return snap, err
 }
 
@@ -98,10 +99,10 @@ func (s Scope) equal(o Scope) bool {
 // ProbeAfter runs another script before the probe, with the same command, and returns its output.
 // The exit code of that script is ignored.
 func ProbeAfter(ctx context.Context, h host.Reader, s Scope, before string) (Snapshot, []byte, error) {
-	return probe(ctx, h, s.script(before), len(s.Digested) > 0)
+	return probe(ctx, h, s.script(before), len(s.Digested) > 0, &interner{})
 }
 
-func probe(ctx context.Context, h host.Reader, s script, digests bool) (Snapshot, []byte, error) {
+func probe(ctx context.Context, h host.Reader, s script, digests bool, shared *interner) (Snapshot, []byte, error) {
 	cmd := host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(s.text)}
 	if digests {
 		cmd.Limit = digestLimit
@@ -113,7 +114,7 @@ func probe(ctx context.Context, h host.Reader, s script, digests bool) (Snapshot
 	var snap Snapshot
 	out, err := res.Output(marker, s.sections...)
 	if err == nil {
-		snap, err = parse(out)
+		snap, err = parse(out, shared)
 	}
 	if err != nil {
 		return Snapshot{}, nil, fmt.Errorf("%s: probe the host: %w", h.Name(), err)
@@ -311,7 +312,7 @@ func Read(name string, answer []byte) (Snapshot, error) {
 	if err != nil {
 		return Snapshot{}, err
 	}
-	snap, err := parse(out)
+	snap, err := parse(out, &interner{})
 	snap.Host = name
 	return snap, err
 }

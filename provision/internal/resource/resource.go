@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -147,7 +146,12 @@ func DigestOf(items ...plan.Item) string {
 	}
 	for _, i := range items {
 		text = append(append(text, i.ID.What()...), '\n')
-		for _, k := range slices.Sorted(maps.Keys(i.Want)) {
+		keys := make([]string, 0, 16) // on the stack: this runs for every resource of every host
+		for k := range i.Want {
+			keys = append(keys, k)
+		}
+		slices.Sort(keys)
+		for _, k := range keys {
 			word(k)
 			word(i.Want[k])
 		}

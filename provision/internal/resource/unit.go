@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,7 +51,13 @@ type Unit struct {
 	// it is switched back to the previous ones.
 	Upgraded bool
 
-	inputs string // the digest of Inputs, once computed
+	inputs unitInputs // replaces Inputs after WithDigest
+}
+
+// unitInputs is all that a unit needs to know of its inputs.
+type unitInputs struct {
+	digest string
+	ids    []plan.ID
 }
 
 // Hooks are scripts that run before and after the start of a unit.
@@ -63,9 +70,16 @@ type Hooks struct {
 	SmokeTest string
 }
 
-// WithDigest returns the unit with the digest of its inputs computed, so that it is computed only once.
+// WithDigest returns the unit with its Inputs reduced to their digest and IDs, which saves time and memory.
 func (u Unit) WithDigest() Unit {
-	u.inputs = DigestOf(u.Inputs...)
+	if u.inputs.digest != "" {
+		return u
+	}
+	u.inputs.digest = DigestOf(u.Inputs...)
+	for _, i := range u.Inputs {
+		u.inputs.ids = append(u.inputs.ids, i.ID)
+	}
+	u.Inputs, u.inputs.ids = nil, slices.Clip(u.inputs.ids)
 	return u
 }
 
@@ -74,16 +88,10 @@ func UnitID(hostname, name string) plan.ID { return plan.NewID(hostname, "unit",
 
 // Item returns the unit as active and enabled, with its current inputs.
 func (u Unit) Item() plan.Item {
-	if u.inputs == "" {
-		u = u.WithDigest()
-	}
-	item := plan.Item{ID: UnitID(u.Host, u.Name), Needs: u.Needs, Serial: u.Serial, Want: plan.State{
-		"active": "active", "enabled": "enabled", "inputs": u.inputs,
+	u = u.WithDigest()
+	return plan.Item{ID: UnitID(u.Host, u.Name), Needs: u.Needs, Triggers: u.inputs.ids, Serial: u.Serial, Want: plan.State{
+		"active": "active", "enabled": "enabled", "inputs": u.inputs.digest,
 	}}
-	for _, i := range u.Inputs {
-		item.Triggers = append(item.Triggers, i.ID)
-	}
-	return item
 }
 
 // Scope returns the unit and its file in StartedDir.

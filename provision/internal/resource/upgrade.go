@@ -93,8 +93,8 @@ was=$(readlink current)
 
 // programs returns the components among the inputs of a unit.
 func (u Unit) programs() (names []string) {
-	for _, i := range u.Inputs {
-		if name, ok := strings.CutPrefix(i.ID.What(), "artifact:"); ok {
+	for _, id := range u.WithDigest().inputs.ids {
+		if name, ok := strings.CutPrefix(id.What(), "artifact:"); ok {
 			names = append(names, name)
 		}
 	}

@@ -1,0 +1,34 @@
+package facts
+
+import (
+	"strings"
+	"sync"
+)
+
+// interner keeps one copy of each string. The hosts of a cluster report mostly the same paths, digests and
+// certificates, and a substring would keep a host's whole output in memory. The zero value is ready to use.
+type interner struct {
+	mu   sync.Mutex
+	seen map[string]string
+}
+
+// intern returns the shared copy of s.
+func (i *interner) intern(s string) string {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	shared, ok := i.seen[s]
+	if !ok {
+		if i.seen == nil {
+			i.seen = map[string]string{}
+		}
+		shared = strings.Clone(s)
+		i.seen[shared] = shared
+	}
+	return shared
+}
+
+// parser fills a Snapshot with strings that do not point into the parsed output.
+type parser struct {
+	Snapshot
+	*interner
+}
