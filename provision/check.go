@@ -35,7 +35,7 @@ func (r CheckReport) InSync() bool {
 // the fleet lock again only if something differs or the probes found it held.
 func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, error) {
 	r := CheckReport{Cluster: c.Name}
-	o.noDetails = true
+	o.noDetails, o.ReadOnly = true, true
 	client := NewClient(c, o)
 	defer client.Close()
 	p, err := client.Plan(ctx, apply.Operation{})

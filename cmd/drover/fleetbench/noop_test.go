@@ -114,7 +114,7 @@ func BenchmarkNoopPlan(b *testing.B) {
 		figure(b, plan.Wall.Seconds()/bare.Wall.Seconds(), "x-floor", 2)
 		figure(b, float64(plan.CPU.Microseconds())/1000/float64(len(f.Hosts)), "ms-CPU/host", 5)
 		figure(b, float64(most), "round-trips/host", 13)
-		figure(b, float64(plan.Peak>>20), "MB", 500)
+		figure(b, float64(plan.Peak>>20), "MB", 0.176*float64(len(f.Hosts)))
 	}
 }
 

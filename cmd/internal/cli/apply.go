@@ -47,7 +47,7 @@ node or master, and what would block it. --replace NAME shows the plan of
 			if out != "" && command != "apply" {
 				return usageError("--out saves a plan for apply, which does not do this: `drover %s` shows its plan and asks", command)
 			}
-			r, err := planFromFlags(a, c, runFlags{verify: verify}, &prune)
+			r, err := planFromFlags(a, c, runFlags{verify: verify, readOnly: true}, &prune)
 			if err != nil {
 				return err
 			}

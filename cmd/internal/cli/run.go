@@ -22,6 +22,8 @@ import (
 type runFlags struct {
 	yes, detailed, verify bool
 	lock                  lockFlags
+	// readOnly is set by plan, which stops before the approval.
+	readOnly bool
 	// saved is a saved plan that replaces the question. It may be nil.
 	saved *approval
 	// onlyShown limits yes to the first plan that was shown.
@@ -68,7 +70,7 @@ type runner struct {
 // newRunner returns a runner, which the caller closes. progress may be nil.
 func newRunner(a *app, cluster *inventory.Cluster, flags runFlags, progress *view.Progress) *runner {
 	options := a.runOptions(progress)
-	options.Verify = flags.verify
+	options.Verify, options.ReadOnly = flags.verify, flags.readOnly
 	return &runner{runFlags: flags, app: a, cluster: cluster.Name, client: provision.NewClient(cluster, options), approved: flags.autoApproved()}
 }
 
@@ -93,7 +95,9 @@ func (a *app) operate(c *cobra.Command, cluster *inventory.Cluster, o operation.
 // planOperation makes the first plan of an operation and prints its warnings. The caller closes the runner.
 func planOperation(ctx context.Context, a *app, cluster *inventory.Cluster, o operation.Operation, flags runFlags) (*runner, error) {
 	progress := a.probeProgress(cluster, o.Scope(cluster, nil).Hosts)
-	tuneGC(cluster)
+	if !flags.readOnly { // a read-only run keeps little, so that collecting is cheap
+		tuneGC(cluster)
+	}
 	r := newRunner(a, cluster, flags, progress)
 	p, err := r.client.Plan(ctx, o)
 	progress.Close()

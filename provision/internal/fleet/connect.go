@@ -36,7 +36,7 @@ func (f *Fleet) connect(ctx context.Context, h inventory.Host, watch func(ssh.Ph
 	f.mu.Lock()
 	have := f.conns[h.Name]
 	f.mu.Unlock()
-	if have != nil && have.address == h.Address {
+	if have != nil && have.host.Address == h.Address {
 		return have.Conn, nil
 	}
 	f.disconnect(h.Name)
@@ -48,7 +48,8 @@ func (f *Fleet) connect(ctx context.Context, h inventory.Host, watch func(ssh.Ph
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.conns[h.Name] = &connection{Conn: c, address: h.Address}
+	f.conns[h.Name] = &connection{Conn: c, host: &h}
+	delete(f.suspended, h.Name)
 	return c, nil
 }
 
@@ -79,6 +80,10 @@ func (f *Fleet) ConnectAll(
 	timeouts := f.newTimeouts()
 	defer timeouts.end()
 	slots := make(chan struct{}, f.opts.Parallel)
+	var inProgress window
+	if f.opts.ReadOnly {
+		inProgress = make(window, windowSize)
+	}
 	connect := func(h inventory.Host) error {
 		if len(hosts) > maxBurst {
 			pause(ctx, rand.N(spread))
@@ -104,8 +109,10 @@ func (f *Fleet) ConnectAll(
 	var all sync.WaitGroup
 	for _, h := range hosts {
 		slots <- struct{}{}
+		leave := inProgress.enter()
 		all.Go(func() {
 			defer func() { <-slots }()
+			defer leave()
 			if err := report.Visit(f.opts.Sink, f.opts.Now, h.Name, "look", func() error { return connect(h) }); err != nil {
 				mu.Lock()
 				defer mu.Unlock()

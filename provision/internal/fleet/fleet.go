@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -27,6 +28,9 @@ type Options struct {
 	SudoPassword func(context.Context) (string, error)
 	// Parallel is how many hosts are connected to and asked at once; 0 is 512.
 	Parallel int
+	// ReadOnly promises that the run changes nothing, as with plan and check. Writer then fails, and
+	// connections may be closed early: see Suspend.
+	ReadOnly bool
 	Now      func() time.Time
 	// Sink receives an event for each host that is connected to and probed. It may be nil.
 	Sink report.Sink
@@ -44,15 +48,17 @@ type Fleet struct {
 	agentCache
 	hostKeys *hostKeys // nil unless host keys come from PuppetDB
 
-	mu    sync.Mutex
-	conns map[string]*connection
+	mu        sync.Mutex
+	conns     map[string]*connection
+	suspended map[string]*suspended // hosts that are not in conns, but reconnect on use
+	closed    ssh.Stats             // the traffic of suspended connections
 }
 
-// connection is an SSH connection with the inventory address that it was made for.
+// connection is an SSH connection with the inventory entry that it was made for.
 type connection struct {
 	*ssh.Conn
-	address netip.Addr
-	claims  bool // the fleet lock uses it
+	host   *inventory.Host
+	claims bool // the fleet lock uses it
 }
 
 // New returns a fleet without connections. The caller must close it.
@@ -75,7 +81,10 @@ func New(c *inventory.Cluster, o Options) *Fleet {
 			})
 		}
 	}
-	return &Fleet{cluster: c, opts: o, hostKeys: newHostKeys(c, o), conns: map[string]*connection{}, agentCache: agentCache{agents: map[string]puppet.Agent{}}}
+	return &Fleet{
+		cluster: c, opts: o, hostKeys: newHostKeys(c, o), agentCache: agentCache{agents: map[string]puppet.Agent{}},
+		conns: map[string]*connection{}, suspended: map[string]*suspended{},
+	}
 }
 
 // Close ends the connections.
@@ -88,6 +97,7 @@ func (f *Fleet) Close() {
 	}
 	all.Wait()
 	clear(f.conns)
+	clear(f.suspended)
 	f.opts.SSH.Jumps.Close()
 }
 
@@ -99,6 +109,12 @@ type Reader interface {
 
 // Reader returns the reader of a host. Without a connection, each of its methods fails.
 func (f *Fleet) Reader(name string) Reader {
+	f.mu.Lock()
+	s := f.suspended[name]
+	f.mu.Unlock()
+	if s != nil {
+		return s
+	}
 	c, err := f.conn(name)
 	if err != nil {
 		return unreached{name, err}
@@ -119,18 +135,16 @@ func (f *Fleet) SecretsReader(ctx context.Context, name string) (Reader, error) 
 
 // Connected reports whether there is a connection to a host.
 func (f *Fleet) Connected(name string) bool {
-	_, err := f.conn(name)
-	return err == nil
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.conns[name] != nil || f.suspended[name] != nil
 }
 
 // Names are the hosts to which there is a connection, sorted.
 func (f *Fleet) Names() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	names := make([]string, 0, len(f.conns))
-	for name := range f.conns {
-		names = append(names, name)
-	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(f.conns)), maps.Keys(f.suspended))
 	slices.Sort(names)
 	return names
 }
@@ -170,7 +184,7 @@ func (f *Fleet) Writer(name string, lease *lock.Lease) (host.Writer, error) {
 }
 
 func (f *Fleet) writer(name string, lease *lock.Lease) (*ssh.Writer, error) {
-	if lease == nil {
+	if lease == nil || f.opts.ReadOnly {
 		return nil, ErrNotLocked
 	}
 	c, err := f.conn(name)
@@ -216,6 +230,11 @@ func (f *Fleet) Claims(name string) lock.Conn {
 // Listen opens ports on a host for at most a minute, or until stop is called. It is the only change to a host that needs no
 // lease.
 func (f *Fleet) Listen(ctx context.Context, name string, at []netip.AddrPort) (stop func(context.Context) error, err error) {
+	if s, ok := f.Reader(name).(*suspended); ok {
+		if _, err := s.resume(ctx); err != nil {
+			return nil, err
+		}
+	}
 	c, err := f.conn(name)
 	if err != nil {
 		return nil, err
@@ -236,9 +255,9 @@ func (f *Fleet) Reached(name string) ssh.Reached {
 func (f *Fleet) Stats() (sum ssh.Stats) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	sum = f.closed
 	for _, c := range f.conns {
-		one := c.Stats()
-		sum.Sent, sum.Received, sum.Execs = sum.Sent+one.Sent, sum.Received+one.Received, sum.Execs+one.Execs
+		sum = add(sum, c.Stats())
 	}
 	return sum
 }

@@ -10,7 +10,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/puppet"
+	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/internal/versions"
 )
@@ -32,25 +34,29 @@ func (c *collector) probeAll(ctx context.Context) {
 			c.resources = c.want.Wanted()
 		}
 	}()
-	scopes := sync.OnceValue(func() map[string][]facts.Scope {
+	byHost := sync.OnceValue(func() map[string][]resource.Resource {
 		<-c.wanted
-		all := map[string][]facts.Scope{}
+		all := map[string][]resource.Resource{}
 		for i, r := range c.resources.Resources {
 			name := c.resources.Items[i].ID.Host()
-			all[name] = append(all[name], r.Scope())
+			all[name] = append(all[name], r)
 		}
 		return all
 	})
-	defer scopes() // no host may have been reached
+	defer byHost() // waits for the goroutine, also if no host was reached
+	always := facts.Union(identity.Scope(), versions.Scope(), puppet.Scope())
 	var mu sync.Mutex
 	type prober func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
 	probe := func(hosts []inventory.Host, known func(name string) <-chan struct{}, one prober) {
 		unreachable := c.Fleet.ConnectAll(ctx, hosts, known, func(ctx context.Context, h fleet.Reader) error {
-			snap, err := one(ctx, h.Name(), facts.Union(append(scopes()[h.Name()], identity.Scope(), versions.Scope(), puppet.Scope())...))
+			snap, err := one(ctx, h.Name(), scopeOf(byHost()[h.Name()], always))
 			if err != nil {
 				return err
 			}
 			c.Fleet.KnowAgent(h.Name(), puppet.Agent{Program: puppet.Program(snap)})
+			if c.isDoneWith(snap) {
+				c.Fleet.Suspend(h.Name())
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			c.Probes[h.Name()] = snap
@@ -72,6 +78,23 @@ func (c *collector) probeAll(ctx context.Context) {
 		c.Fleet.BeforeRetry(ctx, inventory.Names(again)...)
 		probe(again, func(string) <-chan struct{} { return c.wanted }, c.probe)
 	}
+}
+
+// scopeOf returns what a probe must read for resources, in addition to a base scope.
+func scopeOf(resources []resource.Resource, base facts.Scope) facts.Scope {
+	scopes := make([]facts.Scope, 0, 64) // enough for a kube-node, and on the stack
+	for _, r := range resources {
+		scopes = append(scopes, r.Scope())
+	}
+	return facts.Union(append(scopes, base)...)
+}
+
+// isDoneWith reports whether a probed host is one of many kube-nodes that have joined. Those are asked again
+// only if they need a change.
+func (c *collector) isDoneWith(snap facts.Snapshot) bool {
+	_, joined := snap.Texts[membership.Path]
+	master := slices.ContainsFunc(c.Cluster.KubeMasters, func(m inventory.Host) bool { return m.Name == snap.Host })
+	return len(c.want.Hosts) > largeFleet && joined && !master
 }
 
 // probe is Probe with the scripts that hosts share.

@@ -47,7 +47,8 @@ func (s Scope) ResetsAll(c *inventory.Cluster) bool {
 // Partial reports whether some hosts of an inventory stay and are no targets. What all hosts share is
 // then no matter of the command.
 func (s Scope) Partial(c *inventory.Cluster) bool {
-	return slices.ContainsFunc(c.Hosts(), func(h inventory.Host) bool { return !s.Targets[h.Name] && !slices.Contains(s.Leaving, h.Name) })
+	outside := func(h inventory.Host) bool { return !s.Targets[h.Name] && !slices.Contains(s.Leaving, h.Name) }
+	return slices.ContainsFunc(c.KubeMasters, outside) || slices.ContainsFunc(c.KubeNodes, outside)
 }
 
 // Names are the names of the hosts and BIG-IPs that are probed.
