@@ -290,7 +290,9 @@ func TestWhatAnotherRunIsAtIsNotInTheWay(t *testing.T) {
 	// Where nobody else was, it is in the way.
 	f.Settings = "kubelet { max_pods = 51 }\n"
 	f.Add(0)
-	saysNot(t, said(t, f, 1, "apply", "--non-interactive"), "another run")
+	out := said(t, f, 1, "apply", "--non-interactive")
+	saysNot(t, out, "another drover run")
+	saysNot(t, out, "another run")
 }
 
 // heldMeanwhile has the fleet's lock have been held by a run that has ended.

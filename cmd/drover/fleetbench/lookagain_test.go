@@ -178,7 +178,7 @@ func TestAResetThatCostsTheQuorumSinceTheLook(t *testing.T) {
 	heldBeforeTaken(f, func() { f.StopEtcd("kube-master-2") })
 	out := said(t, f, 1, "reset", "kube-master-3", "--confirm=fleet")
 	says(t, out, "not reset: etcd would lose its quorum")
-	saysNot(t, out, "a snapshot of etcd is kept")
+	saysNot(t, out, "a snapshot of etcd was saved")
 }
 
 // What a reset does on a master that it has reached at its second look only is under the
