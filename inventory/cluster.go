@@ -8,8 +8,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Cluster is a complete inventory: variables and rows are resolved, and defaults are filled in.
-// Lists keep the order of the inventory: files by name, each from top to bottom.
+// Cluster is a complete inventory: variables are resolved, for_each blocks are expanded, and defaults are
+// filled in. Lists keep the order of the inventory: files by name, each from top to bottom.
 //
 // The JSON names are the output of `drover inventory show -o json`. They change only together with
 // its schema version.
@@ -66,7 +66,7 @@ type BigIP struct {
 	Password    Secret         `json:"password,omitzero"`
 	NoPassword  bool           `json:"no_password,omitempty"` // removes the password from its sessions; otherwise an existing one stays
 	Manage      Manage         `json:"manage"`
-	Wait        Seconds        `json:"wait_seconds,omitempty"` // for its sessions, if it is configured manually
+	Wait        Seconds        `json:"wait_seconds,omitempty"` // how long to wait for its BGP sessions, if it is configured manually
 	Accept      []netip.Prefix `json:"accept,omitempty"`       // routes that nodes accept from it
 	MaxPeers    int            `json:"max_peers,omitempty"`    // maximum number of BGP sessions; 0: unknown
 	MaxRoutes   int            `json:"max_routes,omitempty"`   // 0: unknown
@@ -89,7 +89,7 @@ type Seconds int64
 // Duration converts s to a time.Duration.
 func (s Seconds) Duration() time.Duration { return time.Duration(s) * time.Second }
 
-// Capacity is the block capacity: what the cluster must be able to run.
+// Capacity is the inventory's `capacity` block: what the cluster must be able to run.
 type Capacity struct {
 	Where    Where  `json:"-"`
 	Profile  string `json:"profile"`
@@ -98,7 +98,7 @@ type Capacity struct {
 	// "none" only the settings of the kubelet count.
 	Reservation string     `json:"reservation,omitempty"`
 	Workloads   []Workload `json:"workloads,omitempty"`
-	// Thresholds replace drover's own. Waivers accept the result of a check.
+	// Thresholds override the default limits of checks. Waivers keep a failed check from blocking changes.
 	Thresholds []Threshold `json:"thresholds,omitempty"`
 	Waivers    []Waiver    `json:"waivers,omitempty"`
 }
@@ -213,8 +213,9 @@ func (c *Cluster) Without(drop func(Host) bool) *Cluster {
 	return &out
 }
 
-// Assumed returns the problems that hold only for the default versions. A new cluster gets those
-// versions. An existing cluster keeps its own, and they may accept the setting.
+// Assumed returns the problems that were found by assuming drover's default version for components whose
+// version the inventory omits. They apply to a new cluster, but not necessarily to an existing one, which
+// keeps its installed versions.
 func (c *Cluster) Assumed() diag.Problems {
 	c.sources.quote(c.assumed)
 	return c.assumed

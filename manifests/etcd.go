@@ -10,14 +10,14 @@ import (
 	"strings"
 )
 
-// Etcd is an etcd member.
+// Etcd holds the settings from which the systemd unit of an etcd member is rendered.
 type Etcd struct {
 	Service
 	Name    string     // name of the member, which is that of the host
 	Address netip.Addr // address for clients and peers
-	// QuotaBytes is the maximum size of the database. 0 means 8 GiB, the maximum that etcd's
-	// documentation recommends. With etcd's default of 2 GiB, a cluster of this size would stop
-	// until it is defragmented manually.
+	// QuotaBytes is the maximum size of the database. 0 means 8 GiB, the maximum that etcd's documentation
+	// recommends. A large cluster can exceed etcd's default of 2 GiB, and etcd then rejects writes until an
+	// operator frees space.
 	QuotaBytes int64
 }
 

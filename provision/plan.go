@@ -42,8 +42,9 @@ type UnreachedMastersError = identity.UnreachedMastersError
 // ProbeInterruptedError means that the run was stopped before all hosts had answered.
 type ProbeInterruptedError = observed.InterruptedError
 
-// Plan observes the cluster, asks the operation for a proposal, and compares the two. It changes nothing. It fails
-// if the hosts must not be changed. If only the comparison fails, it returns a plan with the warnings and the error.
+// Plan reads the cluster's current state, gets the desired state (the proposal) from the operation, and
+// compares the two. It changes nothing. It fails if the hosts must not be changed. If only the comparison
+// fails, it returns both the error and a plan with the warnings.
 func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error) {
 	found, render, err := c.observe(ctx, o, false)
 	if err != nil {
@@ -84,7 +85,8 @@ func (c *Client) Inspect(ctx context.Context) (*status.Observation, error) {
 	}, nil
 }
 
-// observe observes the scope of an operation, and repeats that until the operation adds no host to it.
+// observe reads the state of the hosts that an operation affects. If the result shows that the operation
+// affects further hosts, it starts again with those included.
 func (c *Client) observe(ctx context.Context, o operation.Operation, inspect bool) (assess.Result, *rendering, error) {
 	c.closeAPI()
 	scope := o.Scope(c.cluster, c.last)
@@ -120,7 +122,7 @@ func (c *Client) propose(ctx context.Context, o operation.Operation, found asses
 	if err := found.RequireAPI(); err != nil {
 		return nil, fleet.WithUnreachable(found.Unreachable, err)
 	}
-	if found.CannotPlan != nil { // status still lists what hosts should run
+	if found.CannotPlan != nil { // `drover status` still needs the desired resources of the hosts
 		return &operation.Proposal{Wanted: render.wanted}, nil
 	}
 	in := operation.Input{
@@ -141,7 +143,8 @@ func (c *Client) propose(ctx context.Context, o operation.Operation, found asses
 	return nil, full
 }
 
-// leftOut returns the unreachable hosts that matter to a proposal, which may be nil.
+// leftOut returns the unreachable hosts that the plan skips: those that p lists, if set, or else all. p may
+// be nil.
 func leftOut(found assess.Result, p *operation.Proposal) map[string]error {
 	if p != nil && p.Unreachable != nil {
 		return p.Unreachable
@@ -164,7 +167,8 @@ func (p *Plan) Bootstraps() bool {
 	return p.found.State.Phase == identity.New && p.found.Scope.Changes()
 }
 
-// Waves groups the nodes to replace by which can be out of service together. nil means all at once.
+// Waves returns the nodes to replace, in batches that can be out of service at the same time. nil means a
+// single batch.
 func (p *Plan) Waves() [][]string { return p.proposal.Waves }
 
 // StillListed returns the removed machines that the inventory still lists. The next apply would add them again.

@@ -67,8 +67,8 @@ func (h *Host) holdsEtcd() (holds bool) {
 	return holds
 }
 
-// begin simulates the start of etcd on a host. That machine's lock is held, so it must not access
-// other machines.
+// begin simulates the start of etcd on a host. The caller holds that host's lock, so begin must not access
+// other hosts.
 func (e *etcds) begin(h *Host, s *hosttest.State) error {
 	err := e.start(h, s)
 	h.etcdRuns.Store(err == nil)

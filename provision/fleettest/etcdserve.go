@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 )
 
-// etcd is the gRPC server of one member.
+// etcd is a fake gRPC server for one member of the etcd cluster that tests simulate.
 type etcd struct {
 	pb.UnimplementedClusterServer
 	pb.UnimplementedMaintenanceServer
@@ -92,7 +92,9 @@ func (e *etcd) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, erro
 	return &pb.RangeResponse{Header: e.header()}, nil
 }
 
-// change applies a membership change. It needs a quorum, and fails the test if it loses it.
+// change applies a membership change. It returns an error if there is no quorum, and fails the test if the
+// change breaks the quorum. If the test has scheduled a fault for this change (strike), change triggers it
+// and withholds the response until the request is canceled.
 func (e *etcd) change(ctx context.Context, what string, do func(members []etcdMember) ([]etcdMember, error)) error {
 	strike, err := e.changed(what, do)
 	if strike != nil {

@@ -3,25 +3,25 @@
 // environment names the binary (make lab-test, soak and bench do):
 //
 //	DROVER_LAB   the binary; without it every test is skipped
-//	DROVER_SEED  what random choices come from; printed with every run
-//	DROVER_SOAK  set: full counts instead of those that fit into make test
+//	DROVER_SEED  the random seed; printed with every run
+//	DROVER_SOAK  if set, run all iterations, not the reduced number of make test
 //
-// What the lab promises, and where it is shown:
+// The tested properties, and their tests:
 //
-//	every machine is reachable, healthy, itself   TestEveryMachineIsReachable
-//	up and down are quick, machines are small     BenchmarkUpAndDown
+//	machines are reachable, healthy and distinct  TestEveryMachineIsReachable
+//	`up` and `down` are fast, machines are small  BenchmarkUpAndDown
 //	the mirror serves what it lists, intact       TestMirrorServesEveryArtifact
 //	a containerd pulls images by upstream's names TestContainerdPulls
-//	a cut stops exactly what it names             TestCut…
-//	power and reboots keep the disk               TestPower…
-//	a limit holds, both ways                      TestShape
-//	a killed up leaves nothing behind             TestKilled…
-//	two commands at once harm nothing             TestTwoAtOnce
+//	`cut` blocks only the specified traffic       TestCut…
+//	disks survive power cycles and reboots        TestPower…
+//	bandwidth limits apply in both directions     TestShape
+//	a killed `up` leaks no resources              TestKilled…
+//	concurrent commands are safe                  TestTwoAtOnce
 //	a router peers and forwards as a BIG-IP does  TestRouter…
-//	up again repairs, and leaves the rest alone   TestUpAgain…
-//	two labs do not know of each other            TestTwoLabs…
+//	a second `up` repairs only what is broken     TestUpAgain…
+//	two labs are isolated from each other         TestTwoLabs…
 //
-// Wrong inventories need no machine: testdata/ beside the command has them.
+// Invalid inventories are tested without machines, in the command's testdata directory.
 //
 // A suite has labs of its own (names, networks, a state directory) and shares
 // one between most tests. Its parent process removes all of them at the end,

@@ -12,17 +12,17 @@ type capacityReportJSON struct {
 	SchemaVersion int                       `json:"schema_version"`
 	Cluster       string                    `json:"cluster"`
 	Tier          int                       `json:"tier"`
-	Worst         readiness.CapacityStatus  `json:"worst"` // of what is not waived
+	Worst         readiness.CapacityStatus  `json:"worst"` // worst status of the checks that are not waived
 	Summary       readiness.CapacitySummary `json:"summary"`
 	Checks        []capacityJSON            `json:"checks"`
-	Problems      []problem                 `json:"problems"` // of waivers
+	Problems      []problem                 `json:"problems"` // problems with waivers
 	Warnings      []string                  `json:"warnings"`
-	Away          map[string]string         `json:"away"` // and why
+	Away          map[string]string         `json:"away"` // unreachable hosts, with the reason
 	Supposed      []string                  `json:"supposed"`
 	Growth        *readiness.CapacityGrowth `json:"growth,omitempty"`
 }
 
-// Capacity shows a capacity report: what the cluster can hold, and what it needs to.
+// Capacity prints a capacity report, which compares the cluster's resources with its requirements.
 func (v View) Capacity(r readiness.CapacityReport, f Format) error {
 	if f == JSON {
 		return v.json(capacityReportJSON{
@@ -100,8 +100,7 @@ func domainRows(s readiness.CapacitySummary) []string {
 	return rows
 }
 
-// checksText is a line for each check that passes, and a paragraph for each that does
-// not.
+// checksText formats each passing check as a line, and each other check as a paragraph.
 func checksText(checks []readiness.CapacityCheck) string {
 	var b strings.Builder
 	rows := []string{}

@@ -7,11 +7,12 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
-// bar is a usage bar of the HTML report, with its caption. The lengths are SVG percentages; an empty one
-// is not drawn.
+// bar is a usage bar of the HTML capacity report, with its caption. Has (capacity), Taken (usage) and Over
+// (usage above capacity) are SVG widths in percent; an empty one is not drawn.
 type bar struct{ Name, Text, Has, Taken, Over string }
 
-// amounts are the values of a bar, all in one unit. taken may exceed has.
+// amounts are the values of a bar, all in one unit: the capacity (has), the usage (taken), which may exceed
+// it, and the value that corresponds to the full width (scale).
 type amounts struct{ has, taken, scale int64 }
 
 func newBar(name, text string, a amounts) bar {
@@ -37,7 +38,8 @@ func bars(all ...*bar) []bar {
 	return out
 }
 
-// share formats n as a percentage of all. A shortage is named, so that rounding cannot hide it.
+// share formats n as a percentage of all. If n exceeds all, it says so in words, because a small excess
+// would be rounded to 100%.
 func share(n, all int64) string {
 	if n > all {
 		return "more than there is"
@@ -65,13 +67,13 @@ func amountBar(name string, n, all int64, show func(int64) string) *bar {
 	return &b
 }
 
-// domainSection is a row for each failure domain.
+// domainSection is the section of the report that has one row per failure domain.
 type domainSection struct {
 	Lost, Legend string
 	Rows         []domainRow
 }
 
-// domainRow is one failure domain. Why is set if it has no bars.
+// domainRow is the row of one failure domain. If it has no bars, Why gives the reason.
 type domainRow struct {
 	Name, Hosts, Why string
 	Bars             []bar
@@ -107,7 +109,8 @@ func domainsOf(r readiness.CapacityReport) domainSection {
 	return out
 }
 
-// domainBars are on one scale for all domains, so that they can be compared.
+// domainBars returns the CPU and memory bars of a failure domain. cpu and memory are the full-width values,
+// which all domains share so that their bars are comparable.
 func domainBars(d readiness.CapacityDomain, cpu, memory int64) []bar {
 	one := func(name, unit string, scale int64, of func(readiness.CapacityRoom) int64, show func(int64) string) bar {
 		has := of(*d.Allocatable)

@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
-// capacityFiles are the page's parts: each file defines the template of its name.
+// capacityFiles holds the HTML templates of the page. Each file defines the template of the same name.
 //
 //go:embed capacitypage/*.html
 var capacityFiles embed.FS
@@ -122,7 +122,7 @@ func judgement(r readiness.CapacityReport) capacityVerdict {
 	default:
 		out.Text = "The cluster can hold what it must, by every check that was made."
 	}
-	if len(r.Supposed) > 0 { // it may be quoted without what is above it
+	if len(r.Supposed) > 0 { // mention the assumptions, because the result may be quoted on its own
 		out.Text = "Supposed: " + strings.ToLower(out.Text[:1]) + out.Text[1:]
 	}
 	if n := len(r.Away); n > 0 {

@@ -8,28 +8,28 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// waits tracks waiting changes when there is no live display. A wait is printed when it begins, when its
-// cause changes, and when it ends.
+// waits decides when to print progress messages for plan changes that are waiting for a condition, if the
+// output is plain lines instead of a live terminal display. A message is printed when a wait begins, when
+// its cause changes, and when it ends.
 type waits map[plan.ID]*waiting
 
-// waiting is one wait.
+// waiting is the output state of one change that is waiting.
 type waiting struct {
 	printed map[string]bool // causes that were printed, without their digits
 	last    string          // the text that was printed last
 	latest  report.Event
-	timer   *time.Timer // prints latest if it is new by then; nil if not running
-	shown   bool        // the wait is being printed
+	timer   *time.Timer // delays the printing of latest; nil if not running
+	shown   bool        // false while a routine wait is still hidden; see shortWait
 }
 
 // shortWait is how long a routine wait may take before it is printed.
 const shortWait = 5 * time.Second
 
-// repeatDelay is the delay before a cause is printed that has returned, or in which only a number has
-// changed.
+// repeatDelay throttles messages that repeat an earlier one, or differ from it only in their numbers.
 const repeatDelay = time.Minute
 
-// begins records a Waiting event and reports whether to print it now. If not, later may be called after a
-// delay. short marks a routine wait.
+// begins records a Waiting event and reports whether to print it now. If not, a timer may invoke the
+// callback later. If short is true, the wait is routine and stays hidden for shortWait.
 func (w waits) begins(e report.Event, short bool, later func(*waiting)) bool {
 	one := w[e.ID]
 	if one == nil {

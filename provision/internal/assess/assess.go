@@ -9,7 +9,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/observed"
 )
 
-// Result is an observation and what follows from it.
+// Result is the observed state of a cluster, with the conclusions from comparing it to the inventory:
+// versions, membership changes, warnings, and reasons to refuse changes.
 type Result struct {
 	// Cluster is the inventory, with the cluster's current versions where the inventory sets none.
 	Cluster *inventory.Cluster
@@ -38,7 +39,8 @@ type Request struct {
 	State   *observed.State
 	// Inspect collects refusals in the result instead of failing, for read-only commands.
 	Inspect bool
-	// Renderable is called once the versions are known. It returns why the inventory cannot be rendered with them.
+	// Renderable is called once the component versions are known. It returns an error if the desired resources
+	// cannot be computed for these versions.
 	Renderable func(Result) error
 }
 
@@ -48,7 +50,8 @@ type assessor struct {
 	inspect bool
 }
 
-// Observation assesses an observation. It returns an error if the hosts must not be changed.
+// Observation checks the observed state of a cluster against the inventory. It returns an error if changing
+// the hosts would be unsafe or unsupported.
 func Observation(r Request) (Result, error) {
 	a := assessor{Result{Cluster: r.Cluster, Scope: r.Scope, State: r.State, Unreachable: map[string]error{}}, r.Inspect}
 	for _, h := range r.Scope.Hosts {
@@ -78,7 +81,8 @@ func (a *assessor) check(renderable func(Result) error) (err error) {
 	if err := a.refuse(identity.Refused(a.Cluster, a.State.Probes)); err != nil {
 		return fleet.WithUnreachable(a.Unreachable, err)
 	}
-	// Reported only now, so that the operator is not asked to lock the releases of a refused version.
+	// This error comes after the check above, so that the operator is not asked to add a version to the
+	// artifacts lock file that would then be refused.
 	if a.CannotPlan != nil && !a.inspect {
 		return a.CannotPlan
 	}

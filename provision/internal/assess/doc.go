@@ -1,3 +1,4 @@
-// Package assess decides what an observation means for a command: which versions and members the cluster keeps,
-// which masters join, what to warn about, and when to refuse. It does no I/O.
+// Package assess checks the observed state of a cluster against the inventory. It decides which versions
+// and members the cluster keeps, which masters join, what to warn about, and when to refuse changes. It
+// does no I/O.
 package assess

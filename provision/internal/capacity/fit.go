@@ -10,7 +10,7 @@ import (
 // Fits holds the simulated placements of the declared workloads and of the running pods.
 type Fits struct {
 	Declared *Fit // nil when nothing is declared
-	Running  *Fit // nil when no cluster was asked
+	Running  *Fit // nil if the running pods were not read from the API
 }
 
 // Fit is the placement of workloads on the hosts with known facts: on all of them, and after the worst
@@ -49,8 +49,8 @@ func Place(in Inputs) Fits {
 	return out
 }
 
-// many limits the pods to place, summed over the losses of each failure domain. Above it, only the loss of
-// the largest domains is simulated.
+// many limits the cost of the simulation, counted as the pods to reschedule over the losses of all failure
+// domains. Above it, only the loss of the largest domains is simulated.
 const many = 2_000_000
 
 func fitOf(nodes []placement.Node, workloads []placement.Workload, whose string, tolerate int) *Fit {

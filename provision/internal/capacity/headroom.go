@@ -9,7 +9,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// The two sets of pods that are placed, as messages name them.
+// The names used in messages for the two sets of pods whose scheduling is simulated.
 const (
 	declaredWorkloads = "declared workloads"
 	runningPods       = "running pods"
@@ -23,9 +23,10 @@ func (in Inputs) declaredRequests() (a Amount) {
 	return a
 }
 
-// headroom checks that CPU and memory suffice after the worst tolerated loss of failure domains. Declared
-// workloads must fit both in sum and in the simulated placement. For running pods the sum says little,
-// because they may be meant for tainted hosts.
+// headroom checks that enough CPU and memory remain in the worst case of losing as many failure domains as
+// the inventory tolerates. Workloads declared in the inventory must fit both by total requests and in the
+// scheduling simulation. The total requests of running pods cause at most a warning, because those pods may
+// be able to run on tainted hosts, whose capacity is not counted.
 func headroom(in Inputs, all Fits) []Check {
 	hosts := in.known(untainted(in.Cluster))
 	unseen := len(untainted(in.Cluster)) - len(hosts)
@@ -110,7 +111,7 @@ func headroomPods(in Inputs, all Fits) []Check {
 	return []Check{check.judged(status, "add nodes in other failure domains, or raise kubelet { max_pods = … }")}
 }
 
-// resourceOf is CPU or memory.
+// resourceOf describes how to check and format one resource: CPU or memory.
 type resourceOf struct {
 	id    string
 	short placement.Shortage
@@ -127,7 +128,8 @@ func cpuOf() resourceOf {
 	}
 }
 
-// memoryOf has some slack, because identical machines report slightly different amounts of memory.
+// memoryOf describes the memory check. Its slack is the tolerance when two results are compared: identical
+// machines report slightly different amounts of memory.
 func memoryOf() resourceOf {
 	return resourceOf{
 		id: "headroom-memory", short: placement.ShortMemory,
@@ -150,8 +152,9 @@ func (in Inputs) runningOnUntainted() Amount {
 	return a
 }
 
-// without grades and describes the shortage of CPU or memory after the loss of failure domains. none means
-// that no untainted host exists; pods without a node then do not count as pinned on purpose.
+// without returns the status and message for pods that cannot be scheduled after the loss of failure
+// domains. A shortage of the resource is a failure. Pods blocked by node or spread constraints cause at
+// most a warning, unless none is true, which means that the cluster has no untainted host.
 func (f Fits) without(of resourceOf, none bool) (worst Status, text string) {
 	worst = Pass
 	for _, fit := range []*Fit{f.Declared, f.Running} {

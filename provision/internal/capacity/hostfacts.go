@@ -32,7 +32,8 @@ type HostFacts struct {
 // Reckoning selects how the allocatable resources of a host are computed.
 type Reckoning int
 
-// From the known facts; from the kubelet's current reservation; from the reservation in the inventory.
+// AsIs uses the allocatable resources that the Node reports. AsWritten computes them from the inventory's
+// reservations. AsKnown acts as AsWritten if the inventory reserves resources, and otherwise as AsIs.
 const (
 	AsKnown Reckoning = iota
 	AsIs

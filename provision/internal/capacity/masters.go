@@ -89,7 +89,7 @@ func quorumDomain(c *inventory.Cluster, down []string) []Check {
 	return []Check{check.judged(Pass, "")}
 }
 
-// rank sorts the failure domains first that are assumed to be lost.
+// rank is a sort key that puts the failure domains that are assumed to be lost first.
 func rank(down []string, domain string) int {
 	if slices.Contains(down, domain) {
 		return 0

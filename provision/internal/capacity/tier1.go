@@ -103,7 +103,7 @@ func least[T int64 | float64](n, warn, fail T) Status {
 	return Pass
 }
 
-// some names the first few of many.
+// some formats a list of names, truncated after the first few.
 func some(names []string) string { return listing.Short(names, 5) }
 
 // size formats bytes with a binary unit.

@@ -12,23 +12,24 @@ import (
 	"github.com/droverctl/drover/provision/internal/resource"
 )
 
-// The functions in this file return details for conditions that are not met, from the hosts that
-// are affected.
+// The functions in this file collect diagnostics from systemd units and pods. They explain why a condition
+// that drover waits for, such as all nodes being Ready, is not met.
 
-// maxExplained is how many hosts are described. The first ones usually show the cause.
+// maxExplained limits the diagnostics: once there are this many, further hosts are skipped. The first ones
+// usually show the cause.
 const maxExplained = 3
 
-// explainer returns details about one thing, or "".
+// explainer returns diagnostic text for an error message, or "" if there is none.
 type explainer = func(ctx context.Context, w resource.Env) string
 
-// both joins the details of two explainers.
+// both returns an explainer that concatenates the output of two others.
 func both(one, other explainer) explainer {
 	return func(ctx context.Context, w resource.Env) string {
 		return strings.TrimSpace(one(ctx, w) + "\n" + other(ctx, w))
 	}
 }
 
-// unit describes a unit on a host.
+// unit returns an explainer for a systemd unit on a host.
 func (b *builder) unit(host, name string) explainer {
 	return func(ctx context.Context, w resource.Env) string {
 		for _, r := range b.out {
@@ -40,7 +41,7 @@ func (b *builder) unit(host, name string) explainer {
 	}
 }
 
-// masters describes a unit on the masters that are not healthy.
+// masters returns an explainer for a systemd unit on the masters that fail the health check well.
 func (b *builder) masters(unit string, well func(a *cluster.Client, ctx context.Context, master string) error) explainer {
 	return func(ctx context.Context, w resource.Env) string {
 		var out []string
@@ -55,7 +56,7 @@ func (b *builder) masters(unit string, well func(a *cluster.Client, ctx context.
 
 func (b *builder) kubeletOf(h inventory.Host) explainer { return b.unit(h.Name, manifests.KubeletUnit) }
 
-// unreadyNodes describes the kubelet and Calico on nodes that are not Ready.
+// unreadyNodes returns diagnostics for the kubelet and calico-node on nodes that are not Ready.
 func (b *builder) unreadyNodes(ctx context.Context, w resource.Env) string {
 	api, err := w.Cluster.API(ctx)
 	if err != nil {
@@ -78,7 +79,7 @@ func CalicoNode() kube.Key {
 	return kube.Key{Group: "apps", Kind: "DaemonSet", Namespace: "kube-system", Name: "calico-node"}
 }
 
-// pods describes pods that are not ready.
+// pods returns an explainer for the unready pods of the given workloads.
 func pods(keys ...kube.Key) explainer {
 	return func(ctx context.Context, w resource.Env) string {
 		api, err := w.Cluster.API(ctx)

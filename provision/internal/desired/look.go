@@ -19,8 +19,9 @@ func Hosts(in Inputs) ([]resource.Resource, error) {
 	return b.out, nil
 }
 
-// Installed are what drover may have put on the hosts that are not away, with a
-// load balancer of their own and without: the endpoint may have been given since.
+// Installed returns all resources that drover may have installed on the reachable hosts. It computes them
+// both with and without the local API load balancer, because the inventory's API endpoint, which replaces
+// that load balancer, may have been set after the installation.
 func Installed(in Inputs) ([]resource.Resource, error) {
 	var all []resource.Resource
 	for _, endpoint := range []string{"", cmp.Or(in.Cluster.API.Endpoint, "any.example.net:6443")} {

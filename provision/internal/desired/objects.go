@@ -38,7 +38,7 @@ func (b *builder) objects() error {
 	}
 	names := b.apply(dns, after)
 	routes := b.applyAll(b.release, after)
-	// The release contains the CRDs of these.
+	// Calico's release manifest contains the CRDs that these objects need.
 	b.applyAll(b.network, routes)
 	b.workloads(append(append(names, routes...), resource.GateID(gateNodes)))
 	return nil

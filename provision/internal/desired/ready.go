@@ -51,7 +51,7 @@ func nodeReady(node string, joining func() bool, asBefore bool) func(context.Con
 			if now.Exists && now.Last == before.Last {
 				return fmt.Errorf("the kubelet of %s has not reported to the API since its start", node)
 			}
-			if sick { // which is as well as it was
+			if sick { // the node was not Ready before the restart either
 				return nil
 			}
 			return api.NodesReady(ctx, node)

@@ -6,10 +6,11 @@ import (
 	"github.com/droverctl/drover/provision/internal/resource"
 )
 
-// Renderer renders what an inventory asks for.
+// Renderer computes the desired resources from an inventory.
 type Renderer struct {
 	Inputs
-	// Before is what was rendered before the hosts were probed, if nothing that was observed changes it.
+	// Before caches the resources computed before the hosts were probed. It is nil if they must be recomputed
+	// with the results of the probes.
 	Before *resource.Set
 }
 

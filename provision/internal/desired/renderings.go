@@ -17,8 +17,8 @@ type Renderings struct {
 	release []*unstructured.Unstructured // the patched objects of Calico's release
 }
 
-// rendering is a file with the digest that stands for it, and its own digest if that is another
-// one.
+// rendering is a rendered file. digest is computed after manifests.Former has converted the content.
+// ownDigest is the digest of the unconverted content, and is empty if the two are equal.
 type rendering struct {
 	manifests.File
 	digest, ownDigest string

@@ -10,7 +10,7 @@ import (
 )
 
 // Add sets the Details of the plan's pending changes. reader returns nil for a host without a connection.
-// Only hosts with changed files get a command, one each. If it fails, their lines are left out.
+// At most one command runs on each host with changed files. If it fails, their diffs are omitted.
 func Add(ctx context.Context, p *plan.Plan, cluster *inventory.Cluster, wanted []resource.Resource, reader func(name string) host.Reader) {
 	files := map[plan.ID]*plan.Change{}
 	for i := range p.Changes {

@@ -14,7 +14,7 @@ var (
 	// setting splits "--name=value", "name: value" and "name = value" into the part before the value, the
 	// name, and the value. The padding of base64 does not make a setting.
 	setting = regexp.MustCompile(`^(\s*(?:- )?["']?((?:--)?[A-Za-z][\w.-]{0,63})(?:: +|:$| *= *))((?:.*\w.*)?)$`)
-	// sensitive matches text that announces a secret.
+	// sensitive matches text that suggests that a secret follows.
 	sensitive = regexp.MustCompile(`(?i)pass|pwd|secret|token|credential|bearer|basic |cookie|headers?\b|key\b|\bauth\b|\bpin\b`)
 	// reference matches settings that have a sensitive name but no secret: paths, switches and durations.
 	reference = regexp.MustCompile(`(?i)^\s*[\w.-]+((file|dir|path)(=|: )/[\w./-]+|(=|: )(true|false|(\d{1,4}[hms])+))$`)
@@ -86,7 +86,7 @@ func (m masker) withoutKnownSecrets(line string) string {
 	return urlSecret.ReplaceAllString(line, "${1}${3}"+mask+"${2}")
 }
 
-// isSensitive reports whether line i, or a line that it is nested in, announces a secret.
+// isSensitive reports whether line i, or a line that it is nested in, suggests a secret value.
 func isSensitive(lines []string, i int) bool {
 	return slices.ContainsFunc(append(parents(lines, i), i), func(n int) bool {
 		return sensitive.MatchString(lines[n]) && !reference.MatchString(lines[n])

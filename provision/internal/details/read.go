@@ -21,7 +21,8 @@ const (
 	maxReaders  = 128              // hosts that are read at once
 )
 
-// readScript prints the first $1 bytes of each further argument. Base64 keeps a file from imitating a marker.
+// readScript prints the first $1 bytes of each file named by the other arguments. The content is
+// base64-encoded so that it cannot be mistaken for the marker line that separates the files.
 const (
 	marker     = "@@drover-contents@@ "
 	readScript = `: drover-contents
@@ -41,9 +42,10 @@ func worldReadable(s plan.State) bool {
 	return err == nil && mode&0o004 != 0
 }
 
-// readCurrent reads each distinct content from one host that has it, and returns the contents by their
-// digests. The digests are computed here, so a file that was truncated or has changed since the probe
-// matches no edit, and no host can forge the content of another.
+// readCurrent fetches the current content of the files that a plan changes, so that the plan can show
+// diffs. It reads each distinct content from one host, and returns the contents by digest. The digests are
+// computed locally, so a file that was truncated or has changed since planning is never used, and no host
+// can forge the content of another.
 func readCurrent(ctx context.Context, edits []edit, reader func(string) host.Reader) map[string]string {
 	paths, requested := map[string][]string{}, map[string]bool{}
 	for _, e := range edits {
@@ -69,7 +71,7 @@ func readCurrent(ctx context.Context, edits []edit, reader func(string) host.Rea
 			return err
 		})
 	}
-	_ = g.Wait() // the plan is valid without the lines, and the run's log has the failed command
+	_ = g.Wait() // diffs are optional, and the failed command is in the run's log
 	return contents
 }
 

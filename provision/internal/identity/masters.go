@@ -12,15 +12,15 @@ import (
 	"github.com/droverctl/drover/provision/internal/trust"
 )
 
-// masterSummary summarizes what was found on the masters. The lists hold host names.
+// masterSummary summarizes the signs of an existing cluster that were found on the masters.
 type masterSummary struct {
-	caHolder    string   // the first with a complete trust bundle
-	noted       bool     // at least one has a membership note
-	begun       []string // have etcd's initial cluster settings
-	others      []string // of those, the ones with other keys than caHolder
-	foreignEtcd []string // have etcd data that drover did not create
+	caHolder    string   // first master with a complete trust bundle (the cluster's CAs and shared keys)
+	noted       bool     // at least one master has the membership file that is written on joining
+	begun       []string // masters that have etcd's initial cluster settings
+	others      []string // masters in begun whose trust bundle differs from caHolder's
+	foreignEtcd []string // masters with etcd data that drover did not create
 	unreached   []string
-	broken      []string // why the bundles of members are incomplete
+	broken      []string // "host: reason" for each member with an invalid trust bundle
 }
 
 func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, notes map[string]membership.Note) masterSummary {
@@ -29,7 +29,7 @@ func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, note
 	for _, n := range notes {
 		uid = n.UID // readNotes refuses differing UIDs
 	}
-	seals := map[string]string{} // of the complete bundles, by host
+	seals := map[string]string{} // content of the checksum file of each complete bundle, by host
 	for _, m := range c.KubeMasters {
 		snap, reached := seen[m.Name]
 		if !reached {
@@ -64,8 +64,9 @@ func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, note
 	return s
 }
 
-// checkBundle returns nil if a master has a complete trust bundle and, if uid is set, that of this cluster.
-// Members installed by older versions of drover have no seal; for them it is enough that all files exist.
+// checkBundle returns nil if a master has a complete trust bundle and, if uid is set, its CA has that key
+// ID. Members installed by older versions of drover have no seal (the bundle's checksum file); for them it
+// is enough that all files exist.
 func checkBundle(snap facts.Snapshot, noted bool, uid string) error {
 	err := trust.CheckSeal(snap.Texts[trust.Seal().Path], func(path string) string { return snap.Files[path].SHA256 })
 	if noted && errors.Is(err, trust.ErrUnsealed) {

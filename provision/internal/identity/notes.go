@@ -12,7 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/membership"
 )
 
-// readNotes parses the membership notes. It reports machines that belong to another cluster, or that
+// readNotes parses each host's membership note: the file, written when the host joins, that records the
+// cluster's name and UID and the host's name. It reports machines that belong to another cluster, or that
 // joined this one under another name.
 func readNotes(c *inventory.Cluster, seen map[string]facts.Snapshot) (map[string]membership.Note, diag.Problems) {
 	notes := map[string]membership.Note{}

@@ -24,8 +24,8 @@ func Refused(c *inventory.Cluster, seen map[string]facts.Snapshot) error {
 	return problems.Err()
 }
 
-// changed compares an immutable setting with the notes of this cluster's hosts. Notes that lack it are
-// skipped: the next apply completes them.
+// changed compares an immutable setting with the values in the membership files of this cluster's hosts.
+// Files that lack the setting are skipped: the next apply adds it.
 func changed(c *inventory.Cluster, notes map[string]membership.Note, want membership.Setting) *diag.Problem {
 	by := map[string]string{}  // normalized value → first host that has it
 	has := map[string]string{} // normalized value → the value as that host recorded it

@@ -11,12 +11,13 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// excludedAnnotation marks nodes that drover excluded from service addresses. drover does not revert an
-// exclusion that was made by others.
+// excludedAnnotation marks nodes on which drover set the label exclude-from-external-load-balancers, which
+// stops Calico from announcing Service addresses from the node over BGP. drover does not remove that label
+// unless it set it.
 const excludedAnnotation = "drover.io/excluded"
 
-// removingAnnotation marks nodes that were cordoned in order to remove them. A resumed removal needs it when
-// the node already had no service address.
+// removingAnnotation marks nodes that were cordoned in order to remove them. It identifies an interrupted
+// removal even if the node was already excluded and therefore has no excludedAnnotation.
 const removingAnnotation = "drover.io/leaving"
 
 // Cordon cordons a node, or uncordons it.
@@ -62,7 +63,7 @@ func (c *Client) Include(ctx context.Context, name string) error {
 	}})
 }
 
-// ExcludedByDrover reports whether drover excluded a node from service addresses.
+// ExcludedByDrover reports whether drover stopped a node from announcing Service addresses.
 func (c *Client) ExcludedByDrover(ctx context.Context, name string) (bool, error) {
 	n, err := c.typed.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {

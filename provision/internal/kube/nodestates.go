@@ -22,8 +22,8 @@ type NodeState struct {
 	KubeletAlive     bool       // its kubelet reports its status, Ready or not
 	Cordoned         bool       // spec.unschedulable is set
 	CordonedToRemove bool       // it was cordoned in order to remove it
-	ExcludedToRemove bool       // drover excluded it from service addresses in order to remove it
-	Excluded         bool       // it is excluded from service addresses, by drover or others
+	ExcludedToRemove bool       // drover set the label described at Excluded, in order to remove the node
+	Excluded         bool       // a label keeps it from announcing Service addresses over BGP
 	Kubelet          string     // version of its kubelet
 	Address          netip.Addr // its InternalIP; invalid until its kubelet has reported
 	Master           bool       // it has the control-plane label

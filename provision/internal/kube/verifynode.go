@@ -6,13 +6,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// unverifiedAnnotation marks a node that drover created and that has not been verified yet: no pod on it was
-// seen to answer. The annotation is set with the Node and removed after a successful check, so that
-// a later run repeats a check that was interrupted or failed. Nodes without it need no check.
+// unverifiedAnnotation marks a node that drover created and on which no test pod has been reached over the
+// network yet. It is set when the Node is created and removed after a successful check, so that a later run
+// repeats a check that was interrupted or failed. Nodes without it need no check.
 const unverifiedAnnotation = "drover.io/unproven"
 
-// markUnverified marks a new Node as not verified. A Node that the inventory itself excludes from service
-// addresses stays excluded afterwards.
+// markUnverified marks a new Node as not verified. If n.Excluded is set, it also adds the label that keeps
+// the node from announcing Service addresses over BGP. If the inventory sets that label itself, it is not
+// recorded as drover's, so it stays after the verification.
 func (n Node) markUnverified(fresh *corev1.Node) {
 	if !n.Unverified {
 		return
@@ -29,7 +30,7 @@ func (n Nodes) Unverified(name string) bool {
 	return n[name] != nil && n[name].Annotations[unverifiedAnnotation] != ""
 }
 
-// Excluded reports whether drover excluded a node from service addresses.
+// Excluded reports whether drover stopped a node from announcing Service addresses.
 func (n Nodes) Excluded(name string) bool {
 	return n[name] != nil && n[name].Annotations[excludedAnnotation] != ""
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// Placed is the load in the types of package placement.
+// Placed holds the cluster's pods as input for the scheduling simulator, package placement.
 type Placed struct {
 	Workloads []placement.Workload
 	// Fixed are the resources, by node, of pods that are not recreated elsewhere: static pods and
@@ -144,8 +144,7 @@ func (l Load) Rules() map[string]NodeRules {
 		n := &l.Nodes[i]
 		s := NodeRules{Labels: n.Labels, Cordoned: n.Spec.Unschedulable}
 		for _, t := range taintsOf(n) {
-			// Taints that Kubernetes sets for a node's state are temporary, or stand for the
-			// cordon.
+			// Skip the taints that Kubernetes sets for a node's state: they are temporary, or duplicate Cordoned.
 			if !strings.HasPrefix(t.Key, stateTaint) {
 				s.Taints = append(s.Taints, t)
 			}

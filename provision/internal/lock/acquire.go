@@ -9,7 +9,9 @@ import (
 	"time"
 )
 
-// Request holds the parameters for acquiring the lock.
+// Request holds the parameters for acquiring the cluster lock. A drover run acquires it by writing a claim
+// file on a majority of the masters. Each claim has an epoch, a number that increases with every new
+// holder.
 type Request struct {
 	Claim
 	Observed Observation

@@ -19,7 +19,8 @@ import (
 //go:embed lock.sh
 var script string
 
-// DefaultTTL is the default lifetime of a claim. It exceeds the delays of a master whose disk is busy during bootstrap.
+// DefaultTTL is the default lifetime of a claim, the file on a master by which a drover run requests the
+// lock. It exceeds the delays of a master whose disk is busy during bootstrap.
 const DefaultTTL = 2 * time.Minute
 
 // callLimit is the timeout of one call to a master.
@@ -52,7 +53,9 @@ func (e Quorum) Majority(agree func(master string) bool) bool {
 	return true
 }
 
-// Fleet is a client of the lock on a cluster's masters.
+// Fleet is a client of the distributed lock that lets only one drover run at a time change a cluster. The
+// run with claims on a majority of the masters holds the lock. Each claim has an epoch, a number that
+// increases with every new holder.
 type Fleet struct {
 	Masters []Conn // the reachable masters, in the same order for every run
 	Quorum

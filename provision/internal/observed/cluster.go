@@ -17,7 +17,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 )
 
-// askCluster asks the cluster that the hosts are for its members, and for what else is wanted.
+// askCluster queries the Kubernetes API and etcd for the cluster's members, and for the other data that the
+// request needs.
 func (c *collector) askCluster(ctx context.Context) {
 	access := c.State.Access
 	access.Open()
@@ -46,7 +47,7 @@ func (c *collector) askCluster(ctx context.Context) {
 	c.API.Objects = c.prefetched()
 }
 
-// askMembers lists the cluster's members by the API and by etcd.
+// askMembers lists the cluster's members by merging the Nodes with the etcd members.
 func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	snapshot := c.State.Access.Snapshot()
 	var nodes []cluster.Member
@@ -74,7 +75,7 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	}
 }
 
-// noted are the masters that say they are members: they decide where etcd cannot be asked.
+// noted returns the masters that have a membership file. This list is the fallback if etcd is unavailable.
 func (c *collector) noted() []string {
 	var names []string
 	for _, m := range c.Cluster.KubeMasters {
@@ -85,8 +86,7 @@ func (c *collector) noted() []string {
 	return names
 }
 
-// peers are the BIG-IPs with which Calico has sessions by drover's doing, and whether those have
-// a password.
+// peers maps each BIG-IP for which drover created a Calico BGPPeer to whether it has a BGP password.
 func peers(ctx context.Context, a *cluster.Client) (map[string]bool, error) {
 	api, err := a.API(ctx)
 	if err != nil {
@@ -110,7 +110,7 @@ func (c *collector) mastersJoin() bool {
 		(slices.ContainsFunc(c.Cluster.KubeMasters, replaced) || !identity.Members(c.want.Remaining(c.Cluster), c.Probes, c.Masters))
 }
 
-// mastersLeave are the masters among the hosts that leave.
+// mastersLeave returns the masters that are being removed.
 func (c *collector) mastersLeave() (names []string) {
 	for _, name := range c.want.Leaving {
 		if c.Machines[name].Role == inventory.RoleMaster {
@@ -120,7 +120,7 @@ func (c *collector) mastersLeave() (names []string) {
 	return names
 }
 
-// agreed is how etcd is, and its members as their quorum knows them.
+// agreed returns etcd's status and the member list confirmed by a quorum.
 func agreed(ctx context.Context, access *cluster.Client) (etcd.Status, []etcd.Member, error) {
 	client, err := access.Etcd()
 	if err != nil {
@@ -138,7 +138,7 @@ func agreed(ctx context.Context, access *cluster.Client) (etcd.Status, []etcd.Me
 	return status, members, err
 }
 
-// serving is nil when the API server of a master that stays is ready.
+// serving returns nil if at least one remaining master has a ready API server.
 func (c *collector) serving(ctx context.Context) error {
 	var errs []error
 	for _, m := range c.want.Remaining(c.Cluster).KubeMasters {
@@ -151,7 +151,7 @@ func (c *collector) serving(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// newcomers reports whether a host that may join is on no member's disk.
+// newcomers reports whether a reachable target host has no membership file, and so has yet to join.
 func (c *collector) newcomers() bool {
 	for name := range c.want.Targets {
 		snap, reached := c.Probes[name]
@@ -162,8 +162,8 @@ func (c *collector) newcomers() bool {
 	return false
 }
 
-// askRuns asks the masters what they remember of runs, once. One that cannot tell is made up
-// for by the others: each has it all.
+// askRuns reads the history of drover runs from the masters, at most once. Each master has a full copy, so
+// errors are ignored if any history was read.
 func (c *collector) askRuns(ctx context.Context) {
 	if !errors.Is(c.Runs.Err, errNotAsked) {
 		return
@@ -178,8 +178,7 @@ func (c *collector) askRuns(ctx context.Context) {
 	c.Runs.Err = errors.Join(errs...)
 }
 
-// ReadRuns reads what masters remember of runs, the oldest first, and why some of them did not
-// tell.
+// ReadRuns returns the merged history of drover runs from the masters, oldest first, and the read errors.
 func ReadRuns(ctx context.Context, f *fleet.Fleet, masters []string) ([]history.Run, []error) {
 	runs := make([][]history.Run, len(masters))
 	errs := f.Each(masters, func(i int, name string) (err error) {

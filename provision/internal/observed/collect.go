@@ -20,32 +20,33 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// Source is what a cluster is observed by.
+// Source holds the inventory and the SSH connections through which a cluster's state is read.
 type Source struct {
 	Cluster *inventory.Cluster
 	Fleet   *fleet.Fleet
 	Now     func() time.Time
-	// Permit is asked before anything is written to the API or to etcd.
+	// Permit is called before each write to the API or etcd, and may reject it.
 	Permit func(context.Context) (context.Context, context.CancelFunc, error)
 }
 
-// Request is what is to be observed.
+// Request selects the data to collect.
 type Request struct {
 	Scope
-	// Wanted is what the hosts are to have: it says where to look. It is worked out while they
-	// are connected to. nil is nothing.
+	// Wanted returns the desired resources, which determine what to read on each host. It runs while the
+	// connections are being opened, and may be nil.
 	Wanted func() resource.Set
-	// Keys are those of a cluster that begins. They become those of the one that there is.
+	// Keys holds the CAs and keys for a new cluster. If a cluster exists, Collect overwrites it with that
+	// cluster's.
 	Keys *trust.Bundle
-	// Resets are what drover may have made on the hosts that are reset.
+	// Resets lists what drover may have installed on the hosts to reset.
 	Resets []reset.Host
-	// Inspect observes a cluster also by those of the hosts that are not of another one.
+	// Inspect ignores hosts of other clusters when identifying the cluster.
 	Inspect bool
 	// Widens reports whether the caller will observe again with more hosts. Pods are then not listed yet. It may be nil.
 	Widens func(*State) bool
 }
 
-// errNotAsked is what is known of something that a request does not ask for.
+// errNotAsked marks data that was not collected because the request did not need it.
 var errNotAsked = errors.New("it was not asked for")
 
 // collector collects one state.
@@ -54,16 +55,16 @@ type collector struct {
 	want Request
 	*State
 
-	wanted    chan struct{} // closed when resources are there
+	wanted    chan struct{} // closed once resources is set
 	resources resource.Set
 	prober    facts.Prober
-	probed    chan struct{} // closed when the first master was
-	firstKeys *trust.Bundle // by which the first master lets drover look at its cluster; nil when it holds no whole bundle
-	ahead     *prefetch     // nil: nothing was asked ahead
+	probed    chan struct{} // closed once the first master has been probed
+	firstKeys *trust.Bundle // credentials from the first master; nil if its trust bundle is incomplete
+	ahead     *prefetch     // nil if no prefetch was started
 }
 
-// Collect connects to the hosts, probes each once, and then asks their cluster. Why something
-// could not be observed is part of the state; the only error is an *InterruptedError.
+// Collect connects to the hosts, reads their state with one script each (the probe), and then queries the
+// API and etcd. Failures are recorded in the State; the only error returned is an *InterruptedError.
 func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 	c := &collector{Source: s, want: want, wanted: make(chan struct{}), probed: make(chan struct{}), State: &State{
 		Probes: map[string]facts.Snapshot{}, Unreachable: map[string]error{}, Machines: map[string]Machine{}, Made: map[string]Made{},
@@ -73,7 +74,7 @@ func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 	c.probeAll(ctx)
 	defer func() { c.ahead.end() }()
 	c.lookForTraces(ctx)
-	if ctx.Err() != nil { // what was not seen then is not unreachable
+	if ctx.Err() != nil { // do not report canceled probes as unreachable hosts
 		return nil, c.interrupted(ctx)
 	}
 	c.Masters = c.noted()
@@ -86,13 +87,13 @@ func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 	if c.Phase == identity.Existing {
 		c.askCluster(ctx)
 	}
-	if ctx.Err() != nil { // it may be why something was not told
+	if ctx.Err() != nil { // the cancellation may have left the state incomplete
 		return nil, c.interrupted(ctx)
 	}
 	return c.State, nil
 }
 
-// own are the probes that tell which cluster the hosts are.
+// own returns the probe results from which the cluster is identified.
 func (c *collector) own() map[string]facts.Snapshot {
 	if !c.want.Inspect {
 		return c.Probes
@@ -104,7 +105,7 @@ func (c *collector) own() map[string]facts.Snapshot {
 	return own
 }
 
-// Access is the way to the cluster by those of these masters that were reached, not yet open.
+// Access returns an unopened cluster client that tunnels through those of the masters that are connected.
 func (s Source) Access(keys *trust.Bundle, masters []inventory.Host) *cluster.Client {
 	a := &cluster.Client{Port: uint16(s.Cluster.API.Port), Bundle: keys, Now: s.Now, Permit: s.Permit} //nolint:gosec // a validated port
 	for _, m := range masters {
@@ -115,7 +116,8 @@ func (s Source) Access(keys *trust.Bundle, masters []inventory.Host) *cluster.Cl
 	return a
 }
 
-// access is the way by all masters. Those that leave come last: they stop answering on the way.
+// access returns a client that uses all masters. Those being removed come last, because they stop answering
+// during the run.
 func (c *collector) access() *cluster.Client {
 	leaves := func(h inventory.Host) int {
 		if slices.Contains(c.want.Leaving, h.Name) {
@@ -128,7 +130,7 @@ func (c *collector) access() *cluster.Client {
 	return c.Source.Access(c.want.Keys, masters)
 }
 
-// readKeys replaces the keys of a cluster that begins by those of the one that there is.
+// readKeys replaces the request's keys with those of the existing cluster, if there is one.
 func (c *collector) readKeys(ctx context.Context) error {
 	if c.CAHolder == "" {
 		return nil
@@ -145,8 +147,9 @@ func (c *collector) readKeys(ctx context.Context) error {
 	return nil
 }
 
-// LookKeys gets from a master what it takes to look at its cluster: no private key, where the
-// master can sign by itself. read is why the private keys had to be read; nil when they were not.
+// LookKeys obtains credentials for the cluster from a master. It reads no private keys if the master can
+// sign a client certificate itself. Otherwise it falls back to reading them, and the result read gives the
+// reason, for a warning.
 func (s Source) LookKeys(ctx context.Context, master string) (keys *trust.Bundle, read, err error) {
 	keys, why := trust.ReadPublic(ctx, s.Fleet.Reader(master), s.Now())
 	if why == nil || ctx.Err() != nil {
@@ -157,19 +160,19 @@ func (s Source) LookKeys(ctx context.Context, master string) (keys *trust.Bundle
 		return nil, nil, errors.Join(why, err)
 	}
 	keys, err = trust.Read(ctx, secrets)
-	if err != nil || errors.Is(why, trust.ErrUnsealed) { // of before there were seals: apply mends that
+	if err != nil || errors.Is(why, trust.ErrUnsealed) { // older drover versions wrote no checksum file; apply adds it
 		why = nil
 	}
 	return keys, why, err
 }
 
-// InterruptedError says that an observation was ended before all hosts had answered.
+// InterruptedError means that Collect was canceled.
 type InterruptedError struct {
 	Cause error
-	Hosts []string // that had not, in the inventory's order
+	Hosts []string // hosts that had not answered, in inventory order
 }
 
-// mostSilent is how many hosts are named that had not answered.
+// mostSilent is the maximum number of hosts named in the error message.
 const mostSilent = 10
 
 func (e *InterruptedError) Error() string {
@@ -191,7 +194,7 @@ func (c *collector) interrupted(ctx context.Context) error {
 	return e
 }
 
-// Probe looks at a host, or at what a BIG-IP's routing shell shows.
+// Probe reads the state of a host, or of a BIG-IP through its routing shell.
 func (s Source) Probe(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error) {
 	if _, bigIP := s.Cluster.BigIP(name); bigIP {
 		return facts.RoutingShell(ctx, s.Fleet.Reader(name))
@@ -199,7 +202,7 @@ func (s Source) Probe(ctx context.Context, name string, scope facts.Scope) (fact
 	return facts.Probe(ctx, s.Fleet.Reader(name), scope)
 }
 
-// Script is the script by which Probe looks at a host; "" of a BIG-IP.
+// Script returns the shell script that Probe runs on a host, or "" for a BIG-IP.
 func (s Source) Script(name string, scope facts.Scope) string {
 	if _, bigIP := s.Cluster.BigIP(name); bigIP {
 		return ""

@@ -1,5 +1,4 @@
 // Package observed holds what was found on the hosts and in the cluster at one moment.
 //
-// Collect is the only writer of a State. All that is decided by it is decided afterwards, by
-// code that asks nothing.
+// Only Collect writes a State. Decisions based on it are made afterwards, by code that does no I/O.
 package observed

@@ -25,7 +25,7 @@ func (c machineFinder) askMachines(ctx context.Context) {
 	if c.API.NodesErr != nil || len(c.want.Leaving)+len(c.want.Replaced) == 0 {
 		return
 	}
-	// etcd may have a member of which there is no Node.
+	// An etcd member may have no Node.
 	nodes, _ := c.API.Snapshot.Nodes(ctx)
 	known := cluster.Merge(nodes, slices.DeleteFunc(slices.Clone(c.Members), func(m cluster.Member) bool { return !m.Etcd }))
 	for _, name := range c.want.Leaving {
@@ -38,7 +38,7 @@ func (c machineFinder) askMachines(ctx context.Context) {
 	}
 }
 
-// leaving is a machine that is to be removed.
+// leaving looks up a machine that is to be removed, and probes it if the inventory does not list it.
 func (c machineFinder) leaving(ctx context.Context, name string, known []cluster.Member) Machine {
 	m := Machine{Host: inventory.Host{Role: inventory.RoleNode, Name: name, SSH: c.Cluster.SSH, Kubelet: c.Cluster.Kubelet}}
 	if h, listed := c.Cluster.Host(name); listed {
@@ -66,21 +66,21 @@ func (c machineFinder) leaving(ctx context.Context, name string, known []cluster
 	if !m.Address.IsValid() {
 		return m
 	}
-	if other, taken := c.Cluster.HostAt(m.Address); taken { // nor can anything be said of it by its address
+	if other, taken := c.Cluster.HostAt(m.Address); taken { // the address now belongs to another host
 		c.Unreachable[name] = fmt.Errorf("%s: at %s, where the cluster knows it, is %s now", name, m.Address, other.Name)
 		m.Address = netip.Addr{}
 		return m
 	}
 	if snap, err := c.find(ctx, name, m.Host, kube.NodeState{Address: m.Address, Machine: machineID}); err == nil {
-		c.Probes[name] = snap // a master's tells which run had the fleet's lock
+		c.Probes[name] = snap // for a master, this includes the state of the cluster lock
 	} else {
 		c.Unreachable[name] = err
 	}
 	return m
 }
 
-// replaced is a kube-node whose place another machine is to take. The machine before is
-// connected to as PreviousName says, unless the other one is at its address.
+// replaced looks up a worker node that is being replaced. It connects to the old machine under
+// PreviousName, unless an inventory host now has that address.
 func (c machineFinder) replaced(ctx context.Context, h inventory.Host) Machine {
 	m := Machine{Host: h, Listed: true}
 	snap, reached := c.Probes[h.Name]
@@ -106,12 +106,10 @@ func (c machineFinder) replaced(ctx context.Context, h inventory.Host) Machine {
 	return m
 }
 
-// PreviousName is the name under which a machine is connected to whose place another one of its
-// name is to take.
+// PreviousName returns the connection name of a machine that is being replaced by one with the same name.
 func PreviousName(name string, address netip.Addr) string { return name + "@" + address.String() }
 
-// remains reports whether anything is left in the cluster of a node that is gone: a run was cut
-// off that removed it.
+// remains reports whether a deleted Node still has address blocks or pods, as after an interrupted removal.
 func (c machineFinder) remains(ctx context.Context, name string) (bool, error) {
 	blocks, err := c.API.Snapshot.Blocks(ctx)
 	if err != nil || len(blocks[name]) > 0 {
@@ -125,8 +123,8 @@ func (c machineFinder) remains(ctx context.Context, name string) (bool, error) {
 	return len(pods) > 0, err
 }
 
-// find connects to the machine at a node's address, under a name of its own, in the way that the
-// inventory has for all, and makes sure that it is the one that the node was.
+// find probes the machine at a node's address, using the given connection name and the inventory's default
+// SSH settings, and verifies that it is still that node's machine.
 func (c machineFinder) find(ctx context.Context, name string, h inventory.Host, node kube.NodeState) (facts.Snapshot, error) {
 	snap, err := c.probeAt(ctx, name, node.Address)
 	if err != nil && c.want.Dead {
@@ -146,12 +144,12 @@ func (c machineFinder) probeAt(ctx context.Context, name string, address netip.A
 	}
 	snap, err := facts.Probe(ctx, h, facts.Union(identity.Scope(), puppet.Scope()))
 	if err == nil {
-		c.Fleet.KnowAgent(name, puppet.Agent{Program: puppet.Program(snap)}) // it is disabled too while the machine is reset
+		c.Fleet.KnowAgent(name, puppet.Agent{Program: puppet.Program(snap)}) // its Puppet agent must also be disabled during the reset
 	}
 	return snap, err
 }
 
-// OtherMachineError is a machine that says to be another than the one that was looked for.
+// OtherMachineError means that the machine at an address identifies itself as a different host.
 type OtherMachineError struct {
 	Address netip.Addr
 	Is      string // "kube-node-3 of the cluster …"
@@ -161,8 +159,8 @@ func (e *OtherMachineError) Error() string {
 	return fmt.Sprintf("the machine at %s says that it is %s now", e.Address, e.Is)
 }
 
-// another is why the machine at a node's address is not the one it was: nothing is taken off
-// that. A reset that was cut off has left no note, but the same machine.
+// another returns an error if the machine at a node's address is not that node's machine, and so must not
+// be reset. If an interrupted reset has deleted the membership file, the machine-id decides.
 func (s *State) another(c *inventory.Cluster, h inventory.Host, node kube.NodeState, snap facts.Snapshot) error {
 	match, note := identity.Expected{Cluster: c.Name, UID: s.UID, Name: h.Name, MachineID: node.Machine}.Compare(snap)
 	switch {
@@ -176,9 +174,9 @@ func (s *State) another(c *inventory.Cluster, h inventory.Host, node kube.NodeSt
 	return nil
 }
 
-// Another is why the machine that the inventory has under a name is not the member that the
-// cluster knows: it has no note, and another machine-id. It is not reset, and it tells nothing of
-// the member.
+// Another returns an error if the machine in the inventory is not the cluster member of the same name: it
+// has no membership file and a different machine-id. Such a machine is not reset, and its state does not
+// describe the member.
 func (s *State) Another(m Machine) error {
 	if !m.Listed || m.Member == nil {
 		return nil

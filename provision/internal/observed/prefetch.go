@@ -9,19 +9,19 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// prefetch is what a cluster's API says of objects while hosts are still probed: of a thousand
-// hosts the first master is known long before the last.
+// prefetch reads API objects in the background while hosts are still being probed. In a large cluster, the
+// first master answers long before the last host.
 type prefetch struct {
-	states map[plan.ID]plan.State // once done; without those that could not be observed
+	states map[plan.ID]plan.State // valid once done is closed; omits objects that could not be read
 	stop   context.CancelFunc
 	done   chan struct{}
 }
 
-// prefetchAtOnce is how many objects are asked for at once: hosts are waiting as well.
+// prefetchAtOnce limits concurrent API requests, which compete with the host probes.
 const prefetchAtOnce = 16
 
-// prefetchObjects asks the first master's API for the objects among what is wanted, by the keys
-// that the master holds.
+// prefetchObjects starts reading the desired objects from the first master's API server, with the
+// credentials obtained from that master.
 func (c *collector) prefetchObjects(ctx context.Context) *prefetch {
 	ctx, stop := context.WithCancel(ctx)
 	p := &prefetch{states: map[plan.ID]plan.State{}, stop: stop, done: make(chan struct{})}
@@ -37,7 +37,7 @@ func (c *collector) prefetchObjects(ctx context.Context) *prefetch {
 
 func (p *prefetch) observe(ctx context.Context, seen resource.Observation, wanted []resource.Resource) {
 	if _, err := seen.Cluster.API(ctx); err != nil {
-		return // it is asked again, and by way of the others as well
+		return // the objects are read later, through any master
 	}
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -62,7 +62,7 @@ func (p *prefetch) observe(ctx context.Context, seen resource.Observation, wante
 	all.Wait()
 }
 
-// end stops it and waits for that; nil is none.
+// end cancels the prefetch and waits for it to stop. p may be nil.
 func (p *prefetch) end() {
 	if p != nil {
 		p.stop()
@@ -70,7 +70,8 @@ func (p *prefetch) end() {
 	}
 }
 
-// prefetched is what was asked ahead, if that was asked of this cluster.
+// prefetched waits for the prefetched states. It returns nil unless the first master turned out to hold the
+// CA of an existing cluster.
 func (c *collector) prefetched() map[plan.ID]plan.State {
 	if c.ahead == nil || c.Phase != identity.Existing || c.CAHolder != c.Cluster.KubeMasters[0].Name {
 		return nil

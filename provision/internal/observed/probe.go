@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	// largeFleet is from how many hosts on the first master is probed before the others: among
-	// as many it would be lost.
+	// largeFleet is the number of hosts above which the first master is probed first, so that the other probes
+	// do not delay it.
 	largeFleet = 256
 	// firstMasterHeadStart is how long the others wait for it at most.
 	firstMasterHeadStart = 50 * time.Millisecond
 )
 
-// probeAll connects to each host and probes it, once, for all that is wanted there, when that
-// is known.
+// probeAll connects to all hosts and, once the desired resources have been computed, reads their current
+// state with one script per host (the probe).
 func (c *collector) probeAll(ctx context.Context) {
 	go func() {
 		defer close(c.wanted)
@@ -89,15 +89,15 @@ func scopeOf(resources []resource.Resource, base facts.Scope) facts.Scope {
 	return facts.Union(append(scopes, base)...)
 }
 
-// isDoneWith reports whether a probed host is one of many kube-nodes that have joined. Those are asked again
-// only if they need a change.
+// isDoneWith reports whether a host's connection can be suspended after the probe. That applies to joined
+// worker nodes of a large cluster, which are contacted again only if they need a change.
 func (c *collector) isDoneWith(snap facts.Snapshot) bool {
 	_, joined := snap.Texts[membership.Path]
 	master := slices.ContainsFunc(c.Cluster.KubeMasters, func(m inventory.Host) bool { return m.Name == snap.Host })
 	return len(c.want.Hosts) > largeFleet && joined && !master
 }
 
-// probe is Probe with the scripts that hosts share.
+// probe is like Probe, but reuses generated scripts across hosts.
 func (c *collector) probe(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error) {
 	if _, bigIP := c.Cluster.BigIP(name); bigIP {
 		return c.Probe(ctx, name, scope)
@@ -105,17 +105,17 @@ func (c *collector) probe(ctx context.Context, name string, scope facts.Scope) (
 	return c.prober.Probe(ctx, c.Fleet.Reader(name), scope)
 }
 
-// doubted are the hosts that are to be removed, dead as they are, and could not be reached at
-// the first try: what is on them is left behind for good, and in use if that was a moment's
-// trouble.
+// doubted returns the unreachable hosts that are to be removed as dead. They get a second attempt, because
+// a transient failure would otherwise leave a running machine without a reset.
 func (c *collector) doubted() []inventory.Host {
 	return slices.DeleteFunc(slices.Clone(c.want.Hosts), func(h inventory.Host) bool {
 		return !c.want.Dead || c.Unreachable[h.Name] == nil || !slices.Contains(c.want.Leaving, h.Name)
 	})
 }
 
-// firstMasterFirst has the hosts of a large fleet probed when what is wanted is known and the
-// first master was probed: by what that holds the cluster can be asked meanwhile.
+// firstMasterFirst returns a function that gives each host a channel to wait on before it is probed. All
+// hosts wait for the desired resources. In a large cluster the first master also gets a head start, so that
+// the API can be queried with its credentials during the other probes.
 func (c *collector) firstMasterFirst(ctx context.Context) func(name string) <-chan struct{} {
 	if len(c.want.Hosts) <= largeFleet || len(c.Cluster.KubeMasters) == 0 {
 		return func(string) <-chan struct{} { return c.wanted }
@@ -139,9 +139,8 @@ func (c *collector) firstMasterFirst(ctx context.Context) func(name string) <-ch
 	}
 }
 
-// probeFirstMaster asks the first master with the same command to let drover in to the cluster:
-// it is the one that keeps the keys, unless something is wrong with it. So the cluster is asked
-// while the others are still probed. whole is the context of that.
+// probeFirstMaster probes the first master, which normally holds the CA, and obtains cluster credentials in
+// the same command. It then starts prefetching API objects under the context whole.
 func (c *collector) probeFirstMaster(ctx, whole context.Context, scope facts.Scope) (facts.Snapshot, error) {
 	defer close(c.probed)
 	request, err := trust.NewRequest(c.Now())
@@ -150,7 +149,7 @@ func (c *collector) probeFirstMaster(ctx, whole context.Context, scope facts.Sco
 	}
 	snap, printed, err := facts.ProbeAfter(ctx, c.Fleet.Reader(c.Cluster.KubeMasters[0].Name), scope, request.Script())
 	if err == nil {
-		// A master without a whole bundle is no keeper, and one that should have it is asked again.
+		// Ignore the error: readKeys asks the master that holds the CA later.
 		c.firstKeys, _ = request.Parse(printed)
 	}
 	if c.firstKeys != nil && len(c.resources.Resources) > 0 {

@@ -9,15 +9,15 @@ import (
 	"github.com/droverctl/drover/provision/internal/reset"
 )
 
-// Made is what drover has made on a host.
+// Made describes what drover has installed on a host.
 type Made struct {
 	reset.Host // where to look for it
 	Traces     []reset.Trace
 	Kept       []string // directories with backups that stay
-	Err        error    // why it is not known
+	Err        error    // set if the host could not be examined
 }
 
-// lookForTraces looks on the hosts that are reset and were reached for what drover has made there.
+// lookForTraces finds what drover has installed on the reachable hosts that are to be reset.
 func (c *collector) lookForTraces(ctx context.Context) {
 	hosts := slices.DeleteFunc(slices.Clone(c.want.Resets), func(h reset.Host) bool { return c.Unreachable[h.Name] != nil })
 	names, made := make([]string, len(hosts)), make([]Made, len(hosts))
@@ -34,8 +34,9 @@ func (c *collector) lookForTraces(ctx context.Context) {
 	}
 }
 
-// askOfReset asks a cluster what a reset ends, and etcd whether it goes on without the masters that are
-// reset. Masters stays as the hosts have noted it: etcd may list some that are gone for good.
+// askOfReset lists the workloads that a reset would stop and, if a partial reset includes masters, reads
+// etcd's status. It leaves Masters as derived from the hosts' membership files, because etcd may list
+// machines that no longer exist.
 func (c *collector) askOfReset(ctx context.Context, access *cluster.Client) {
 	all := c.want.ResetsAll(c.Cluster)
 	if c.API.Err == nil {

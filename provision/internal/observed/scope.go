@@ -6,23 +6,23 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Scope is what a command has to do with.
+// Scope describes which hosts a command affects, and how.
 type Scope struct {
-	// Hosts are connected to and probed, with the BIG-IPs that are read.
+	// Hosts are the hosts and BIG-IPs to connect to and probe.
 	Hosts []inventory.Host
-	// Targets are the hosts that are to be as the inventory says: they may join.
+	// Targets are the hosts to reconcile with the inventory. They may be new to the cluster.
 	Targets map[string]bool
 	// Leaving are the machines that leave the cluster, whether the inventory lists them or not.
 	Leaving []string
-	// Replaced are the hosts whose place another machine is to take.
+	// Replaced are the hosts whose machine is being replaced.
 	Replaced []string
-	// Reset are the hosts that are reset, whatever state they and their cluster are in. WithBackups
-	// says that their backups go as well.
+	// Reset are the hosts to reset, regardless of their state and the cluster's. WithBackups also deletes their
+	// backups.
 	Reset       []string
 	WithBackups bool
-	// Dead says that machines which leave may be unreachable for good. They are tried twice.
+	// Dead allows the removal of permanently unreachable machines. The connection is attempted twice.
 	Dead bool
-	// WithoutRoom says that pods of machines which leave may find no place elsewhere.
+	// WithoutRoom allows a removal even if the evicted pods do not fit on other nodes.
 	WithoutRoom bool
 	// Upgrades means that hosts get the versions that the inventory sets. Without it each host keeps its own.
 	Upgrades bool
@@ -36,16 +36,17 @@ type Scope struct {
 	SkipUnreachable bool
 }
 
-// Changes reports whether hosts are configured. Else it is the API's business alone, or hosts are reset.
+// Changes reports whether the command configures or removes hosts. Other commands only use the API, or
+// reset hosts.
 func (s Scope) Changes() bool { return len(s.Targets)+len(s.Leaving) > 0 }
 
-// ResetsAll reports whether all hosts of an inventory are reset, and their cluster ends.
+// ResetsAll reports whether all hosts of an inventory are reset, which destroys the cluster.
 func (s Scope) ResetsAll(c *inventory.Cluster) bool {
 	return !slices.ContainsFunc(c.Hosts(), func(h inventory.Host) bool { return !slices.Contains(s.Reset, h.Name) })
 }
 
-// Partial reports whether some hosts of an inventory stay and are no targets. What all hosts share is
-// then no matter of the command.
+// Partial reports whether some hosts of the inventory are neither targets nor being removed. The command
+// then leaves cluster-wide resources alone.
 func (s Scope) Partial(c *inventory.Cluster) bool {
 	outside := func(h inventory.Host) bool { return !s.Targets[h.Name] && !slices.Contains(s.Leaving, h.Name) }
 	return slices.ContainsFunc(c.KubeMasters, outside) || slices.ContainsFunc(c.KubeNodes, outside)
@@ -66,7 +67,7 @@ func (s Scope) Covers(o Scope) bool {
 	return !slices.ContainsFunc(o.Hosts, func(h inventory.Host) bool { return !names[h.Name] })
 }
 
-// Whole is the scope of a command that makes everything as the inventory says.
+// Whole returns the scope of a command that reconciles all hosts with the inventory.
 func Whole(c *inventory.Cluster) Scope {
 	s := Scope{Hosts: AllHosts(c), Targets: map[string]bool{}}
 	for _, h := range c.Hosts() {
@@ -75,8 +76,8 @@ func Whole(c *inventory.Cluster) Scope {
 	return s
 }
 
-// Some is the scope of a command that makes some hosts as the inventory says. The masters are the way to
-// the cluster, and BIG-IPs get new neighbors.
+// Some returns the scope of a command that reconciles the named hosts. It also probes the masters, which
+// provide access to the cluster, and the BIG-IPs, which get new BGP neighbors.
 func Some(c *inventory.Cluster, names ...string) Scope {
 	s := Scope{Targets: map[string]bool{}}
 	for _, h := range AllHosts(c) {

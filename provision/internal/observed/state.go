@@ -15,85 +15,85 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// State is one observation.
+// State is the state of the hosts, the Kubernetes API and etcd, as read by one call of Collect.
 type State struct {
 	identity.Result
-	UID string // of the cluster, once there is one
-	// Err is why it is not known which cluster the hosts are, KeysErr why that cluster cannot
-	// be looked at. Then nothing else is known of it.
+	UID string // the cluster's UID; empty for a new cluster
+	// Err is set if the hosts' cluster could not be identified, and KeysErr if its credentials could not be
+	// obtained. In both cases the API and etcd were not queried.
 	Err, KeysErr error
-	// KeysRead is why the cluster's keys had to be read to look at it; nil when they were not.
+	// KeysRead is the reason why private keys had to be read from a master, or nil.
 	KeysRead error
 
-	// Probes are the hosts that have answered, the BIG-IPs that are read, and the machines that
-	// only the cluster knows. Unreachable is why others of them have not.
+	// Probes holds the state read from each host and BIG-IP, including machines being removed that the
+	// inventory does not list. Unreachable holds the errors of those that could not be read.
 	Probes      map[string]facts.Snapshot
 	Unreachable map[string]error
 
-	Access   *cluster.Client // to the cluster; it outlives the observation
+	Access   *cluster.Client // cluster client; remains usable after Collect
 	API      API
 	Etcd     Etcd
-	Members  []cluster.Member   // that the cluster knows, whatever the inventory lists
-	Masters  []string           // that are members of etcd; where that cannot tell, those that say so
-	Machines map[string]Machine // those that a run takes out of the cluster
-	Made     map[string]Made    // what drover has made on the hosts that are reset
+	Members  []cluster.Member   // Nodes and etcd members, whether in the inventory or not
+	Masters  []string           // etcd members or, if unavailable, masters with a membership file
+	Machines map[string]Machine // machines being removed or replaced
+	Made     map[string]Made    // what drover has installed on the hosts to reset
 	Runs     Runs
 }
 
-// API is what the cluster's API has told.
+// API holds the data read from the Kubernetes API.
 type API struct {
-	Err error // why it could not be asked
-	// Snapshot tells what the API told at the time of the observation; nil when it did not.
+	Err error // set if the API was unreachable
+	// Snapshot is a client with the responses cached during Collect; nil if the nodes could not be listed.
 	Snapshot *cluster.Client
-	// Objects are wanted objects, as they were; those of which it is known.
+	// Objects holds the current state of those desired objects that were prefetched.
 	Objects map[plan.ID]plan.State
-	// Nodes are all nodes, NodesErr is why they are not known: then there may be any.
+	// Nodes lists all nodes. If NodesErr is set, the list is unknown, not empty.
 	Nodes    []kube.NodeState
 	NodesErr error
-	// Load is what runs in the cluster, LoadErr why that is not known. It is asked where pods are moved.
+	// Load holds the cluster's pods and nodes, unless LoadErr is set. It is read only if pods will be evicted.
 	Load    kube.Load
 	LoadErr error
-	// Peers are the BIG-IPs with which Calico has sessions by drover's doing, and whether those
-	// have a password. They are asked for where hosts may join.
+	// Peers maps each BIG-IP for which drover created a Calico BGPPeer to whether it has a BGP password. It is
+	// read only if hosts may join.
 	Peers    map[string]bool
 	PeersErr error
-	// Workloads are the users' own that a reset ends, WorkloadsErr why they are not known.
+	// Workloads are the user workloads that a reset would stop, unless WorkloadsErr is set.
 	Workloads    []kube.Workload
 	WorkloadsErr error
-	// Serving is why no API server of a master that stays is ready. It is asked where masters
-	// leave.
+	// Serving is nil if a remaining master has a ready API server. It is checked only if masters are removed.
 	Serving error
 }
 
-// Etcd is what etcd has told. What its quorum says is asked where masters come, go, or are reset or upgraded.
+// Etcd holds the data read from etcd. Status and Members are read only if masters join, or are removed,
+// reset or upgraded.
 type Etcd struct {
-	Err     error // why it could not tell its members
+	Err     error // set if the members could not be listed
 	Status  etcd.Status
-	Members []etcd.Member // as its quorum knows them
-	// Disputed is why the members are not agreed on.
+	Members []etcd.Member // confirmed by a quorum
+	// Disputed is set if no quorum has confirmed the member list.
 	Disputed error
 }
 
-// Runs are what the masters remember of earlier runs. They are asked where a machine joins, or
-// leaves of which nothing else is known.
+// Runs is the history of drover runs stored on the masters. It is read if a machine joins, or if a machine
+// to remove is in neither the inventory nor the cluster.
 type Runs struct {
 	All []history.Run
-	Err error // why some of them are not known
+	Err error // set if the history was not read
 }
 
-// Machine is one that leaves the cluster, as the inventory and the cluster know it.
+// Machine describes a machine that is being removed or replaced.
 type Machine struct {
-	// Host is as the inventory has it. Of one that it does not list, the address is the one
-	// that the cluster, or an earlier run, knows; invalid when nothing can be said by it.
+	// Host is the inventory entry. For an unlisted machine, the address comes from the cluster or the run
+	// history, and is invalid if it is unknown or now belongs to another host.
 	inventory.Host
 	Listed bool
 	Member *cluster.Member // nil: the cluster does not know it
-	// Remains says that it has no Node any more, but pods or address blocks.
+	// Remains means that its Node is deleted, but pods or address blocks are left.
 	Remains bool
-	Err     error // why that is not known
+	Err     error // set if Remains could not be determined
 }
 
-// Node is the Node of a name; the zero NodeState when there is none.
+// Node returns the state of the named Node, or the zero value if there is none.
 func (s *State) Node(name string) kube.NodeState {
 	for _, n := range s.API.Nodes {
 		if n.Name == name {
@@ -103,7 +103,7 @@ func (s *State) Node(name string) kube.NodeState {
 	return kube.NodeState{}
 }
 
-// NodeNames are the names of all Nodes, in one line.
+// NodeNames returns the names of all Nodes, separated by commas.
 func (s *State) NodeNames() string {
 	var names []string
 	for _, n := range s.API.Nodes {
@@ -125,7 +125,7 @@ func (s *State) RequireNodes(names ...string) error {
 	return nil
 }
 
-// MachineID is a host's, as the cluster knows it; "" when it does not.
+// MachineID returns the machine-id that the cluster has recorded for a host, or "".
 func (s *State) MachineID(name string) string {
 	for _, m := range s.Members {
 		if m.Name == name {

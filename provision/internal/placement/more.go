@@ -13,7 +13,8 @@ func (s *state) more(i, enough int) int {
 		defer clearSlots(s, i)
 		return min(enough, s.spreadOver(w, s.hard[0]))
 	}
-	// With two rules, the number depends on the choice of nodes, so place the pods in a copy.
+	// With two hard topology spread constraints, the number depends on the choice of nodes, so place the pods
+	// in a copy.
 	c := s.clone()
 	before := c.jobs[i].placed
 	c.schedule(i, enough)

@@ -65,7 +65,7 @@ func (s *state) scoreSpread(i int) {
 		return
 	}
 	w := s.works[i]
-	// Nodes without the label of one of the workload's own rules are ignored.
+	// Nodes that lack the topology key of one of the workload's own spread constraints are ignored.
 	outside := func(n int32) bool {
 		if w.ownRules {
 			for _, c := range s.soft {

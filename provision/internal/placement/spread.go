@@ -2,16 +2,19 @@ package placement
 
 import "math"
 
-// counter counts the pods of a workload in each domain of a rule.
+// counter simulates one topology spread constraint (a rule) by counting a workload's pods in each topology
+// domain. A hard rule is DoNotSchedule; a soft rule is ScheduleAnyway.
 type counter struct {
 	rule
-	pods []int32 // by value of the topology
-	// For a hard rule: the domains that count, and the lowest number of pods in one of them.
+	pods []int32 // number of pods per domain
+	// For a hard rule: which domains are eligible (counts), how many are (domain), and the lowest number of
+	// pods in any of them (least).
 	counts []bool
 	domain int
 	least  int32
 	atMost int // number of domains with that number of pods
-	// For a soft rule, by step: the domains that contain a compared node.
+	// For a soft rule: step numbers the calls of weigh, and seen holds, per domain, the last step in which it
+	// had a candidate node.
 	seen   []int32
 	step   int32
 	weight float64
@@ -32,8 +35,8 @@ func (s *state) counter(i int, r rule, hard bool) *counter {
 		c.seen = make([]int32, r.values)
 		return c
 	}
-	// As in the scheduler, a domain counts if one of its nodes has the labels that the pods select,
-	// and those of all hard rules, even if it does not accept the pods.
+	// As in the scheduler, a domain is eligible if one of its nodes matches the pods' node selector and has the
+	// topology keys of all hard rules. Taints matter only if the rule honors them.
 	c.counts = make([]bool, r.values)
 	w := s.works[i]
 	for _, n := range s.order {
@@ -46,7 +49,7 @@ func (s *state) counter(i int, r rule, hard bool) *counter {
 	return c
 }
 
-// everyRule reports whether a node has the labels of all hard rules.
+// everyRule reports whether a node has the topology keys of all hard rules.
 func (w *work) everyRule(n int32) bool {
 	for _, r := range w.hard {
 		if r.value[n] < 0 {
@@ -96,8 +99,8 @@ func (c *counter) add(n int32) {
 	}
 }
 
-// weigh prepares a soft rule for the compared nodes. The more domains they are in, the higher is
-// the weight of a pod.
+// weigh computes the scoring weight of a soft rule. It grows with the number of domains that the candidate
+// nodes are in.
 func (c *counter) weigh(nodes []int32) {
 	domains := len(nodes)
 	if !c.perHost {

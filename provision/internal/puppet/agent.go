@@ -42,8 +42,8 @@ func installOf(program string) install {
 	return install{program: program}
 }
 
-// Scope returns what the first probe of a host reads about Puppet: whether it is installed, and the
-// note of a drover run.
+// Scope returns what the initial scan of a host reads about Puppet: whether it is installed, and the file
+// at NotePath, which records that drover may have disabled the agent.
 func Scope() facts.Scope {
 	paths := []string{NotePath}
 	for _, i := range installs {

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// NotePath is the file in which a run records that it may have disabled a host's agent. The next
-// run uses it to find an agent that a killed run has left disabled. Because of its suffix, the
-// first probe reads its content.
+// NotePath is the file in which a drover run records that it may have disabled a host's Puppet agent. The
+// next run uses it to find an agent that a killed run has left disabled. The name ends in .drover because
+// drover's initial scan of a host returns the content of such files.
 const NotePath = "/var/lib/drover/puppet.drover"
 
-// UnitPrefix is the prefix of the names of the timers that enable an agent if drover was killed.
+// UnitPrefix is the name prefix of the systemd timers that re-enable the agent if drover was killed.
 const UnitPrefix = "drover-puppet-"
 
 // Run identifies a run of drover on hosts.

@@ -20,7 +20,7 @@ type liveness struct {
 	last     string // the last heartbeat
 }
 
-// heartbeats is the usual evidence.
+// heartbeats is the evidence reported for a node that still sends heartbeats.
 const heartbeats = "the cluster receives heartbeats from it"
 
 // errAlive stops the wait when the node is alive.

@@ -32,9 +32,9 @@ func (in Inputs) Snapshot(n Node, needs ...plan.ID) resource.Step {
 	return voting.Snapshot(n.Name, in.Now, func(m etcd.Member) bool { return slices.Contains(going, m.ID) }, needs...)
 }
 
-// LeaveEtcd removes the etcd member of a master, after its API server has stopped: that needs etcd to
-// shut down. The member hands over the leadership first. what is the member as the plan shows it. It
-// returns needs with the steps.
+// LeaveEtcd adds the steps that transfer leadership away from a master's etcd member and remove the member.
+// The master's API server must have stopped before, because it needs a running etcd while it shuts down.
+// what describes the member in the plan. The result is needs with the new steps appended.
 func (in Inputs) LeaveEtcd(n Node, what string, add func(resource.Resource) plan.ID, needs []plan.ID) []plan.ID {
 	if n.Member == nil {
 		return needs

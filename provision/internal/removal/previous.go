@@ -32,8 +32,8 @@ func (f Former) HasNode(ctx context.Context, access *cluster.Client, name string
 	return err == nil && Node{Former: &f}.isNode(state), err
 }
 
-// PreviousMaster returns the steps that remove the previous machine of a master that joins at address.
-// Each needs the one before it, and the first needs after.
+// PreviousMaster returns the steps that remove the previous machine of a master that joins at address. The
+// steps run in sequence; the parameter after gives the dependencies of the first one.
 //
 // Unlike a kube-node, that machine is not drained, and its address blocks are not waited for: etcd
 // lacks a member until the new machine has joined, and its repair must not depend on pods or Calico.

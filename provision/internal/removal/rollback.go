@@ -19,15 +19,15 @@ type Leaving struct {
 	// service.
 	Done  plan.ID
 	Takes []plan.ID
-	// Same reports whether an existing Node is the one that is meant.
+	// Same reports whether an existing Node is this node, and not a replacement with the same name.
 	Same func(kube.NodeState) bool
-	// IfStuck says what happens to the node if the run does not take it out of service, and Goal what
-	// the run was to do: "removed".
+	// IfStuck selects whether the node stays cordoned or is uncordoned if the run fails. Goal is the intended
+	// result, for messages: "removed" or "drained".
 	IfStuck IfStuck
 	Goal    string
 }
 
-// Leaving returns the state of the node's removal.
+// Leaving returns the rollback information for the node's removal.
 func (n Node) Leaving(stuck IfStuck) Leaving {
 	l := Leaving{Name: n.Name, Done: n.deletionID(), Same: n.isNode, IfStuck: stuck, Goal: "removed"}
 	l.Takes = []plan.ID{l.Done, ResetID(n.On()), plan.NewID(n.Name, "control-plane", "stopped")}
@@ -37,7 +37,7 @@ func (n Node) Leaving(stuck IfStuck) Leaving {
 	return l
 }
 
-// Emptying returns the same for a node that is only drained.
+// Emptying returns the rollback information for a node that is only drained.
 func Emptying(node string, stuck IfStuck) Leaving {
 	return Leaving{Name: node, Done: drainID(node), Same: func(state kube.NodeState) bool { return state.Exists() }, IfStuck: stuck, Goal: "drained"}
 }
@@ -98,7 +98,7 @@ func (l Leaving) Rollback(ctx context.Context, access *cluster.Client, begun boo
 	return fmt.Sprintf("%s %s, and is %s%s; the same command goes on", l.Name, not, strings.Join(left.Kept, " and "), failed)
 }
 
-// Reopen returns a node to service: it uncordons the node and includes it in the service addresses.
+// Reopen uncordons a node and lets it announce service addresses over BGP again.
 func Reopen(ctx context.Context, access *cluster.Client, node string) error {
 	api, err := access.API(ctx)
 	if err != nil {
@@ -127,8 +127,8 @@ func drainError(ctx context.Context, access *cluster.Client, node string, chosen
 	return fmt.Errorf("%w; %s is left schedulable", err, node)
 }
 
-// NotReplaced returns the warning that a host's machine is already the member of the cluster. how says how
-// to reinstall it.
+// NotReplaced returns the warning that there is nothing to replace, because the machine is still the one
+// that joined the cluster. The parameter how holds instructions for reinstalling it.
 func NotReplaced(name, how string) string {
 	return fmt.Sprintf("%s is not replaced: its machine is the member that the cluster knows. If it is to be another one, put that in its place, empty, or %s", name, how)
 }

@@ -20,7 +20,7 @@ import (
 // IfStuck says what happens to a node that cannot be drained.
 type IfStuck string
 
-// It stays cordoned, or becomes schedulable again.
+// The values of IfStuck: the node stays cordoned, or becomes schedulable again.
 const (
 	LeftCordoned    IfStuck = "cordoned"
 	LeftSchedulable IfStuck = "schedulable"

@@ -113,7 +113,7 @@ func (a Artifact) state(snap facts.Snapshot, version string) plan.State {
 	return s
 }
 
-// recordLine is a line of the record: a file as it was when it was installed.
+// recordLine is a line of record.drover, which lists the metadata and digest of each file at installation.
 type recordLine struct {
 	stamp  string
 	digest string // empty in records of older versions of drover
@@ -145,8 +145,9 @@ func (a Artifact) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	return a.fetch(ctx, w, h, "", a.useScript())
 }
 
-// fetch downloads or receives the file, verifies and unpacks it. It runs the lines of try where it was unpacked, and
-// those of then in the component's directory.
+// fetch downloads or receives the file, verifies and unpacks it. The parameters try and then are shell
+// snippets: try runs in the temporary directory with the unpacked files, and then runs in the component's
+// directory after they were moved into place.
 func (a Artifact) fetch(ctx context.Context, w Env, h host.Writer, try, then string) error {
 	if w.Peers == nil {
 		_, err := a.install(ctx, w, h, fanout.Source{}, try, then)
@@ -207,13 +208,13 @@ func (a Artifact) digestMismatch(way fanout.Source) string {
 // the next one.
 func (a Artifact) uploadPath() string { return under(a.dir(), ".sent") }
 
-// script returns the script that installs the artifact next to the version in use, with the lines of try and then as
-// in fetch.
+// script returns the script that installs the artifact next to the version in use. See fetch for the
+// parameters try and then.
 func (a Artifact) script(way fanout.Source, try, then string) string {
 	// One command per line: set -e ignores failures before &&.
 	unpack := fmt.Sprintf("mv .download %[1]s\nchmod 0755 %[1]s", host.Quote(a.Component))
 	keep, copied := "", host.Quote(way.Copies+"/"+a.Sum())
-	if way.Copies != "" { // a program serves as its own copy for other hosts
+	if way.Copies != "" { // other hosts download the installed binary through a symbolic link
 		unpack = fmt.Sprintf("mkdir -p %s\n%s", host.Quote(way.Copies), unpack)
 		keep = fmt.Sprintf("ln -sfn %s %s\n%s", host.Quote(under(a.dir(), a.Version, a.Component)), copied, way.Serve)
 	}
@@ -279,8 +280,7 @@ func (a Artifact) useScript() string {
 %s`, link("current", host.Quote(a.Version)))
 }
 
-// link returns the part of a script that makes a symbolic link, or replaces it in one step. target is a word
-// of the script.
+// link returns shell commands that create or replace a symbolic link. target must already be shell-quoted.
 func link(name, target string) string {
 	return fmt.Sprintf(`rm -f .%[1]s
 ln -sfn %[2]s .%[1]s

@@ -9,9 +9,10 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// Seal returns the file that marks a master's bundle as complete. It lists the digests of the bundle's files and is written last.
-// Checking that the files exist would not be enough: two interrupted runs can leave a mix of two bundles. Its name ends in
-// .drover, so the host probe returns its content.
+// Seal returns the checksum file that marks a master's trust bundle (the cluster's CAs and shared keys) as
+// complete. It lists the digests of the bundle's files and is written last. Checking that the files exist
+// would not be enough: two interrupted runs can leave a mix of two bundles. The name ends in .drover
+// because drover's initial scan of a host returns the content of such files.
 func Seal() pki.File {
 	return pki.File{Path: path.Join(pki.Dir, "bundle.drover"), Mode: 0o600, Owner: "root:root"}
 }

@@ -15,8 +15,8 @@ import (
 // progressEvery is the minimum interval between progress events.
 const progressEvery = 20 * time.Second
 
-// builder makes sets. The recipes are in an order in which every set comes
-// after those it needs.
+// builder builds or downloads component sets. A set is the release files and images that one recipe
+// produces, and is cached as a unit. The recipes are sorted with dependencies first.
 type builder struct {
 	cache   Cache
 	recipes []recipe
@@ -24,7 +24,7 @@ type builder struct {
 	goTool  gotool.Toolchain
 }
 
-// planned is a set with its place in the cache; record is nil when it is not there.
+// planned is a set with its cache key and directory. record is nil if the set is not cached.
 type planned struct {
 	recipe recipe
 	key    string
@@ -67,7 +67,7 @@ func (b builder) build(ctx context.Context) (Set, error) {
 	return out, nil
 }
 
-// plan finds the sets asked for and, unless they are there, those they need.
+// plan returns the requested sets, and the dependencies of those that are not cached.
 func (b builder) plan() ([]planned, error) {
 	all := make([]planned, 0, len(b.recipes))
 	keys := map[string]string{}
@@ -117,7 +117,7 @@ func (b builder) choose(all []planned) ([]planned, error) {
 	var sets []planned
 	for _, p := range all {
 		if b.options.Download != nil && len(p.recipe.releases)+len(p.recipe.images) == 0 {
-			continue // it is only there to build others from
+			continue // a build dependency, with nothing to download
 		}
 		if required[p.recipe.name] {
 			sets = append(sets, p)
@@ -160,7 +160,7 @@ func (b builder) make(ctx context.Context, p planned, dirs map[string]string) (_
 	b.emit(Event{Kind: Started, Set: p.recipe.name, Version: p.recipe.version, Line: doing})
 	w := &work{recipe: p.recipe, dir: b.cache.workDir(p.recipe.name), needs: dirs, toolchain: b.goTool, say: say}
 	if err := b.fill(ctx, w); err != nil {
-		// A killed build leaves its directory; one that failed need not.
+		// Remove the work directory of a failed build.
 		return nil, errors.Join(explain(p.recipe, b.options.Download != nil, err), os.RemoveAll(w.dir))
 	}
 	w.record.Set, w.record.Version, w.record.Key = p.recipe.name, p.recipe.version, p.key
@@ -208,7 +208,7 @@ func (b builder) fill(ctx context.Context, w *work) error {
 	return w.finish()
 }
 
-// explain says which set failed and what most often helps.
+// explain wraps err with the name of the set and any Debian packages that its build requires.
 func explain(r recipe, download bool, err error) error {
 	if len(r.apt) > 0 && !download {
 		return fmt.Errorf("component set %s %s: %w\nit takes the Debian packages %s: apt-get install %[4]s",

@@ -81,9 +81,8 @@ func (c Cache) lock(ctx context.Context, name string, waiting func()) (unlock fu
 	}
 }
 
-// load reads the set in dir; nil means that there is none, or that some of its
-// files are gone. Contents are not read again: that is what digests are for,
-// where the files are installed.
+// load reads the manifest of the cached set in dir. It returns nil if there is none, or if files are
+// missing. File contents are not verified here: their digests are checked on installation.
 func load(dir string) (*record, error) {
 	raw, err := os.ReadFile(filepath.Join(dir, recordName))
 	if errors.Is(err, fs.ErrNotExist) {

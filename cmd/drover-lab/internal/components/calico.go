@@ -12,8 +12,8 @@ import (
 
 const (
 	calicoModule = "github.com/projectcalico/calico"
-	// calicoVersion is the release whose commit the module names: Calico's
-	// modules have no versions of their own.
+	// calicoVersion is the release that corresponds to the commit pinned in the Go module. Calico's Go modules
+	// have no version tags.
 	calicoVersion = "3.30.1"
 )
 
@@ -55,8 +55,8 @@ func calicoSet(files fs.FS) (recipe, error) {
 	}, nil
 }
 
-// packCalico publishes the manifest and calicoctl, and keeps for the images
-// what the module holds besides programs.
+// packCalico publishes the manifest and calicoctl, and saves the other files from Calico's source that the
+// images need.
 func packCalico(ctx context.Context, w *work) error {
 	source, err := w.moduleDir(ctx, calicoModule)
 	if err != nil {

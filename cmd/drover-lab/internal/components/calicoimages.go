@@ -95,7 +95,7 @@ func calicoNodeImage(ctx context.Context, w *work) (oci.Spec, error) {
 			// Debian's runit makes it a link to its own directory of services.
 			`rm -rf "$1/etc/service"`,
 			`rm -rf "$1"/var/lib/apt/lists/* "$1"/var/cache/* "$1"/var/log/*`,
-			// Upstream's image has none of this: half of the files, which every host unpacks.
+			// Omit files that upstream's image lacks. This halves the number of files that each host unpacks.
 			`rm -rf "$1"/var/lib/dpkg "$1"/usr/share/perl* "$1"/usr/lib/*/perl* "$1"/usr/lib/*/gconv "$1"/usr/share/zoneinfo` +
 				` "$1"/usr/share/bash-completion "$1"/usr/share/info "$1"/usr/share/lintian "$1"/usr/lib/apt`,
 		},
@@ -158,8 +158,8 @@ func calicoNodeFiles(w *work) ([]tree.Entry, error) {
 	return entries, nil
 }
 
-// calicoNodeFile gives scripts back the mode that a module cannot carry, and
-// takes from templates what Debian's BIRD does not understand.
+// calicoNodeFile restores the executable bit of scripts, which Go modules do not preserve, and removes
+// template lines that Debian's BIRD does not support.
 func calicoNodeFile(e tree.Entry) (tree.Entry, error) {
 	if e.File == "" {
 		return e, nil
@@ -178,9 +178,8 @@ func calicoNodeFile(e tree.Entry) (tree.Entry, error) {
 	return e, nil
 }
 
-// withoutTunnels drops the lines that choose an IPIP device, an attribute of
-// Calico's own BIRD. Right as long as no pool uses IPIP, which the lab's kernel
-// could not do either.
+// withoutTunnels drops the lines that select an IPIP device, which only Calico's fork of BIRD supports.
+// This is safe while no pool uses IPIP, which the lab's kernel does not support either.
 func withoutTunnels(template []byte) []byte {
 	var kept strings.Builder
 	for line := range strings.Lines(string(template)) {

@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/examples/lab"
 )
 
-// Set is what a lab installs from.
+// Set holds the release files and container images that are installed in a lab.
 type Set struct {
 	Artifacts []Artifact
 	Images    []Image
@@ -16,9 +16,9 @@ type Set struct {
 
 // Artifact is one release file.
 type Artifact struct {
-	Component string `json:"component"` // what it is called here, such as "kubelet"
+	Component string `json:"component"` // component name, such as "kubelet"
 	Version   string `json:"version"`   // without a leading v
-	Path      string `json:"path"`      // under the mirror's root: HOST/PATH as upstream has it
+	Path      string `json:"path"`      // HOST/PATH of the upstream URL, and the path on the mirror
 	Sums      string `json:"sums,omitempty"`
 	File      string `json:"file"`
 	SHA256    string `json:"sha256"`
@@ -44,9 +44,10 @@ type Options struct {
 
 // Download says where release files and images come from.
 type Download struct {
-	// Mirror holds the files under MIRROR/HOST/PATH; empty means the hosts themselves.
+	// Mirror is the base URL of a mirror that serves files as MIRROR/HOST/PATH. If it is empty, files are
+	// downloaded from upstream.
 	Mirror string
-	// Registry is the host[:port] of a registry that stands for all others.
+	// Registry is the host[:port] of a registry to use instead of the upstream ones.
 	Registry string
 	// Client fetches the files; nil means http.DefaultClient.
 	Client *http.Client
@@ -99,7 +100,7 @@ const (
 	Missing State = "missing"
 )
 
-// Status is one set as the cache has it.
+// Status describes the cache entry of one set.
 type Status struct {
 	Set       string        `json:"set"`
 	Version   string        `json:"version"`
@@ -122,7 +123,7 @@ func Build(ctx context.Context, cache Cache, o Options) (Set, error) {
 	return b.build(ctx)
 }
 
-// List returns the state of the sets that only selects (see Options.Only), in build order.
+// List returns the state of the sets named in the parameter only (see Options.Only), in build order.
 func List(ctx context.Context, cache Cache, only ...string) ([]Status, error) {
 	all, err := recipes(lab.Components)
 	if err != nil {
@@ -132,8 +133,7 @@ func List(ctx context.Context, cache Cache, only ...string) ([]Status, error) {
 	return b.list(ctx)
 }
 
-// AptPackages are the Debian packages that building every set takes, besides
-// the go command.
+// AptPackages returns the Debian packages required to build all sets, in addition to Go.
 func AptPackages() []string {
 	return []string{"gcc", "libc6-dev", "libseccomp-dev", "mmdebstrap", "pkg-config"}
 }

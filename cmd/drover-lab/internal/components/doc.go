@@ -1,8 +1,7 @@
-// Package components makes what a lab's machines install: the upstream
-// programs, compiled from pinned tool modules and laid out as their releases
-// are, and the container images. Everything goes into a cache outside the
-// checkout, one directory per set, keyed by what the set is made from: what is
-// there is never built again, and what is half-built is never seen.
+// Package components builds the binaries and container images that a lab's machines install. Binaries are
+// compiled from pinned Go modules and packaged like the upstream releases. The output of one build recipe
+// is called a set. Each set is cached in its own directory outside the checkout, keyed by its inputs.
+// Cached sets are reused; incomplete ones are ignored.
 //
 // With Download the release files are fetched from upstream instead, and
 // checked against published and pinned digests.

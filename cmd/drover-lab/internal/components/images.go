@@ -15,7 +15,7 @@ import (
 const (
 	// agnhostTag is the version in Kubernetes's test/images/agnhost/VERSION.
 	agnhostTag = "2.66.1"
-	// nonroot runs what needs no privileges, as in distroless images.
+	// nonroot is the user of unprivileged containers, as in distroless images.
 	nonroot = 65532
 	// bindService is the capability set cap_net_bind_service=ep as the kernel
 	// keeps it in an inode: revision 2 with the effective bit, permitted,
@@ -23,7 +23,7 @@ const (
 	bindService = "\x01\x00\x00\x02" + "\x00\x04\x00\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00"
 )
 
-// imageSets are the sets of images, made from the programs of the others.
+// imageSets returns the recipes for container images, which use the binaries of other recipes.
 func imageSets(others []recipe) ([]recipe, error) {
 	version := func(set string) string {
 		i := slices.IndexFunc(others, func(r recipe) bool { return r.name == set })
@@ -39,7 +39,7 @@ func imageSets(others []recipe) ([]recipe, error) {
 	}
 	coredns := "registry.k8s.io/coredns/coredns:v" + version("coredns")
 	agnhost := "registry.k8s.io/e2e-test-images/agnhost:" + agnhostTag
-	// containerd's default sandbox and kubeadm's: one program, two names.
+	// The same image is published under containerd's and kubeadm's default sandbox image names.
 	pause := []string{"registry.k8s.io/pause:3.10.1", "registry.k8s.io/pause:3.10.2"}
 	general := recipe{
 		name: "images", version: version("kubernetes"), space: 400 * mib,

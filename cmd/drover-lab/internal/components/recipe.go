@@ -14,8 +14,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/gotool"
 )
 
-// recipe says how one set is made. It is data as far as it can be; only what
-// turns programs into release files is a function.
+// recipe describes how to build one set of release files and images. It is declarative, except for the
+// function that packages the compiled binaries.
 type recipe struct {
 	name    string
 	version string // without a leading v
@@ -27,8 +27,8 @@ type recipe struct {
 	module   *module
 	builds   []gotool.Build
 	needs    []string // sets whose files this one is made from
-	commands []string // what it calls besides go
-	apt      []string // the Debian packages that bring those
+	commands []string // required commands besides go
+	apt      []string // the Debian packages that provide the commands
 	space    int64    // bytes it takes at its peak, build cache included
 	releases []release
 	images   []string // names with registry and tag
@@ -49,8 +49,8 @@ type release struct {
 	Path      string `json:"path"`
 	// Sums is where upstream publishes its digest, under the mirror's root.
 	Sums string `json:"sums,omitempty"`
-	// Pinned is the digest of upstream's own file. A file compiled here has
-	// another one, so it counts for downloads only.
+	// Pinned is the digest of upstream's file. It is only checked for downloads, because a locally compiled
+	// file differs.
 	Pinned string `json:"pinned,omitempty"`
 }
 
@@ -69,8 +69,8 @@ type inputs struct {
 	Download      bool
 }
 
-// key names the result of r: equal inputs, equal key. needs are the keys of
-// the sets it needs, in the order r names them.
+// key returns the cache key of r, derived from its inputs. needs are the keys of its dependencies, in the
+// order of r.needs.
 func (r recipe) key(goVersion string, needs []string, download bool) (string, error) {
 	in := inputs{
 		Name: r.name, Version: r.version, Revision: r.revision, Arch: runtime.GOARCH,

@@ -57,8 +57,8 @@ func recipes(files fs.FS) ([]recipe, error) {
 	return append(all, images...), nil
 }
 
-// moduleSet begins the recipe of a set that is compiled from a tool module,
-// whose version is that of the module main.
+// moduleSet returns the base recipe for a set compiled from a tool module. The set takes its version from
+// the dependency named by main.
 func moduleSet(files fs.FS, name, main string, builds ...gotool.Build) (recipe, error) {
 	m, err := readModule(files, name)
 	if err != nil {

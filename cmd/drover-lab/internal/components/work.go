@@ -42,7 +42,7 @@ func (w *work) share(name string) string { return filepath.Join(w.dir, "share", 
 
 func (w *work) scratch(name string) string { return filepath.Join(w.dir, "scratch", name) }
 
-// need is a file of a set that this one needs.
+// need returns the path of a file in a set that this one depends on.
 func (w *work) need(set string, elem ...string) string {
 	return filepath.Join(append([]string{w.needs[set]}, elem...)...)
 }
@@ -51,7 +51,7 @@ func (w *work) goTool() gotool.Go {
 	return gotool.Go{Toolchain: w.toolchain, Scratch: w.scratch("tmp"), Line: w.say}
 }
 
-// log hands what is written to it to say, line by line.
+// log returns a writer that reports each line as progress.
 type log struct{ say func(string) }
 
 func (l log) Write(p []byte) (int, error) {
@@ -90,7 +90,7 @@ func (w *work) moduleDir(ctx context.Context, path string) (string, error) {
 	return w.goTool().ModuleDir(ctx, w.scratch("module"), path)
 }
 
-// release looks up a release file by what it is called here.
+// release looks up a release file by its component name.
 func (w *work) release(component string) (release, error) {
 	for _, r := range w.recipe.releases {
 		if r.Component == component {
@@ -100,7 +100,7 @@ func (w *work) release(component string) (release, error) {
 	return release{}, fmt.Errorf("set %s has no component %s", w.recipe.name, component)
 }
 
-// file is where a component's release file belongs, its directory made.
+// file returns the path of a component's release file, and creates its directory.
 func (w *work) file(component string) (string, error) {
 	r, err := w.release(component)
 	if err != nil {
@@ -126,7 +126,7 @@ func (w *work) programs() ([]string, error) {
 // rename gives a compiled program another name.
 func (w *work) rename(from, to string) error { return os.Rename(w.bin(from), w.bin(to)) }
 
-// program makes a compiled program a release file.
+// program publishes a compiled binary as a release file.
 func (w *work) program(component string) error {
 	name, err := w.file(component)
 	if err != nil {
@@ -138,7 +138,7 @@ func (w *work) program(component string) error {
 	return w.published(component)
 }
 
-// archive makes compiled programs a release file: a tarball that has them in dir.
+// archive publishes compiled binaries as a release tarball, under the directory dir.
 func (w *work) archive(component, dir string, programs ...string) error {
 	name, err := w.file(component)
 	if err != nil {
@@ -157,7 +157,7 @@ func (w *work) archive(component, dir string, programs ...string) error {
 	return w.published(component)
 }
 
-// published records a release file that is in its place.
+// published adds a finished release file to the set's manifest.
 func (w *work) published(component string) error {
 	r, err := w.release(component)
 	if err != nil {

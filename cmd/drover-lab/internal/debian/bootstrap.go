@@ -25,8 +25,8 @@ const (
 // fallbackMirror serves the suite when this machine's own apt sources do not.
 const fallbackMirror = "http://deb.debian.org/debian"
 
-// fallback is the source of the suite when this machine's own apt sources do not have it.
-// apt looks for keys in its own directory, where Ubuntu has none of Debian's.
+// fallback returns the apt source line to use when this machine's own sources lack the suite. It names the
+// keyring explicitly, because apt on Ubuntu does not trust Debian's keys by default.
 func fallback(suite Suite) string {
 	return "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] " + fallbackMirror + " " + string(suite) + " main"
 }
@@ -91,9 +91,8 @@ func Bootstrap(ctx context.Context, target string, o Options) error {
 	return nil
 }
 
-// aptSources are the files below dir (apt's own directory) that name the suite,
-// in the form mmdebstrap takes them; sources of other suites or vendors would
-// only add packages a lab does not know.
+// aptSources returns the source files in apt's configuration directory dir that mention the suite, as
+// arguments for mmdebstrap, or the fallback if there are none. Other sources would add unwanted packages.
 func aptSources(dir string, suite Suite) ([]string, error) {
 	candidates := []string{filepath.Join(dir, "sources.list")}
 	for _, pattern := range []string{"*.list", "*.sources"} {
@@ -112,7 +111,7 @@ func aptSources(dir string, suite Suite) ([]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("apt sources: %w", err)
 		}
-		// A list of mirrors is a file that the new root lacks.
+		// Skip mirror+file: sources: the mirror list they refer to does not exist in the new root.
 		if namesSuite(string(content), suite) && !strings.Contains(string(content), "mirror+file:") {
 			sources = append(sources, path)
 		}
@@ -137,7 +136,7 @@ func namesSuite(content string, suite Suite) bool {
 	return false
 }
 
-// lastLines are the last n lines of s: the end of a log is where the reason is.
+// lastLines returns the last n lines of s, where a log usually shows the cause of a failure.
 func lastLines(s string, n int) string {
 	lines := strings.Split(strings.TrimRight(s, "\n"), "\n")
 	if len(lines) > n {

@@ -27,7 +27,7 @@ func Missing(ctx context.Context, packages []string) ([]string, error) {
 	return slices.Compact(missing), nil
 }
 
-// IsDebian reports whether this machine takes Debian packages.
+// IsDebian reports whether Debian packages can be installed on this machine.
 func IsDebian() bool {
 	_, err := os.Stat("/usr/bin/apt-get")
 	return err == nil
@@ -74,7 +74,7 @@ func Install(ctx context.Context, packages []string, waiting func(holder string)
 func aptGet(ctx context.Context, args []string) (string, error) {
 	cmd := exec.CommandContext(ctx, "apt-get", args...) //nolint:gosec // names from our own lists
 	cmd.Env = append(os.Environ(), "DEBIAN_FRONTEND=noninteractive", "LC_ALL=C")
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // killed, it leaves dpkg half-way
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // SIGKILL would leave dpkg in an inconsistent state
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	err := cmd.Run()

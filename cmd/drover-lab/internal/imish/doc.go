@@ -1,10 +1,9 @@
-// Package imish is the routing shell of a lab router: it is called as a
-// BIG-IP's imish is, speaks ZebOS and drives FRR.
+// Package imish emulates imish, the routing shell of a BIG-IP, on a lab router. It accepts imish's
+// arguments and ZebOS commands, and translates them for FRRouting (FRR).
 //
-// A batch (standard input that is no terminal, -f FILE, -e CMD) is read whole
-// before anything of it happens: one line ZebOS would not know, and nothing is
-// applied. What passed goes to FRR as one script on vtysh's standard input, so
-// that secrets never stand in an argument list or a file.
+// A batch (non-terminal standard input, -f FILE, -e CMD) is parsed completely first: if any line is invalid
+// in ZebOS, nothing is applied. The configuration goes to FRR as one script on vtysh's standard input, so
+// that secrets never appear in an argument list or a file.
 //
 // The router needs Debian 12's frr with bgpd=yes, bfdd=yes and vtysh_enable=yes
 // in /etc/frr/daemons (zebra and staticd always run) and "service

@@ -9,19 +9,20 @@ import (
 	"strings"
 )
 
-// FRR is what imish needs of the routing daemons.
+// FRR is the interface to the FRRouting daemons, on which this package emulates imish, the routing shell of
+// a BIG-IP.
 type FRR interface {
 	// Show returns what a show command prints.
 	Show(ctx context.Context, command string) (string, error)
 	// Apply enters configuration lines. Rejected lines are reported in the output, not as an error.
 	Apply(ctx context.Context, script string) (stdout, stderr string, err error)
-	// Save writes the running configuration where the next boot finds it.
+	// Save persists the running configuration across reboots.
 	Save(ctx context.Context) error
 }
 
-// Vtysh reaches FRR through its own shell.
+// Vtysh implements [FRR] by running vtysh, FRRouting's command-line shell.
 type Vtysh struct {
-	Args []string // before the command; where the sockets are, when not in the usual place
+	Args []string // extra leading arguments for vtysh, such as a non-default socket directory
 }
 
 // Show implements [FRR].
@@ -39,7 +40,7 @@ func (v Vtysh) Apply(ctx context.Context, script string) (string, string, error)
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && strings.Contains(stderr, "line ") {
 		err = nil // refused lines, which the caller reads from the output
 	}
-	if err != nil { // not the output: it may repeat the script's secrets
+	if err != nil { // omit the output from the error: it may echo secrets from the script
 		return "", "", fmt.Errorf("giving FRR its configuration: %w", err)
 	}
 	return stdout, stderr, nil

@@ -24,11 +24,11 @@ type Shell struct {
 	Stdin    io.Reader
 	Stdout   io.Writer
 	Stderr   io.Writer
-	Terminal bool // a person types: show prompts, apply line by line
+	Terminal bool // interactive use: show prompts, apply line by line
 }
 
-// Main is imish as the router's /usr/bin/imish runs it; it returns the exit
-// status: 0 done, 1 refused or failed, 64 called wrongly.
+// Main is the entry point of the router's /usr/bin/imish. It returns the exit status: 0 on success, 1 if a
+// command was rejected or failed, 64 for a usage error.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -52,7 +52,7 @@ func isTerminal(r io.Reader) bool {
 // errRefused means that a line was rejected and the reason has been printed.
 var errRefused = errors.New("refused")
 
-// Run is one call with the arguments after the program's name.
+// Run runs imish with the given arguments, which exclude the program name.
 func (s Shell) Run(ctx context.Context, args []string) int {
 	flags := flag.NewFlagSet("imish", flag.ContinueOnError)
 	flags.SetOutput(s.Stderr)

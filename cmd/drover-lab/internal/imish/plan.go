@@ -25,7 +25,7 @@ type reader struct {
 	frr    FRR
 	mode   mode
 	parser *zebos.Parser // while configuring
-	left   bool          // the last exit left imish
+	left   bool          // an exit command has ended the session
 }
 
 // step is either configuration to apply or a command to run.
@@ -76,7 +76,7 @@ func (r *reader) configure(ctx context.Context, n int, line string) (step, error
 				r.mode = enabled
 			}
 			return step{}, nil
-		case zebos.Enable, zebos.Configure: // F5's scripts begin so, wherever they are run
+		case zebos.Enable, zebos.Configure: // F5's scripts start with these commands, in any mode
 			return step{}, nil
 		case zebos.Write, zebos.ShowRunning, zebos.ShowRunningBGP:
 			return step{command: &c}, nil

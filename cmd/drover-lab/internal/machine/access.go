@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// EnsureKey makes the key that opens the lab's machines, once.
+// EnsureKey generates the SSH key pair for logging in to the lab's machines, unless it exists.
 func EnsureKey(dir state.Dir, lab string) error {
 	if _, err := os.Stat(dir.Key() + ".pub"); err == nil {
 		return nil
@@ -66,7 +66,7 @@ Host *
 		writeIfChanged(dir.SSHConfig(), config.String(), 0o644))
 }
 
-// writeIfChanged leaves a file that is right untouched.
+// writeIfChanged writes a file unless it already has the given content.
 func writeIfChanged(path, content string, mode fs.FileMode) error {
 	if have, err := os.ReadFile(path); err == nil && string(have) == content {
 		return nil

@@ -20,7 +20,7 @@ import (
 // images and databases do not work on an overlay.
 var dataDirs = [...]string{"/var/lib/containerd", "/var/lib/kubelet", "/var/lib/etcd"}
 
-// ops is the user id of the account of that name in the images.
+// ops is the UID of the user "ops" in the machine images.
 const ops = 1000
 
 // file is one file of a machine that differs from its image.
@@ -32,8 +32,9 @@ type file struct {
 	link    bool // content is a symbolic link's target
 }
 
-// Prepare makes the machine's disk if it has none: an empty upper layer but for
-// its identity and the lab's key. It appears whole or not at all.
+// Prepare creates the disk of a lab machine unless it exists. The disk is a directory with an overlayfs
+// upper layer, which initially holds only machine-specific files such as the hostname and SSH keys. It is
+// built under a temporary name and renamed, so creation is atomic.
 func Prepare(dir state.Dir, lab topology.Lab, m topology.Machine, imageRootfs string) error {
 	disk := dir.Machine(m.Name)
 	if _, err := os.Stat(disk); err == nil {
@@ -112,8 +113,8 @@ func identity(dir state.Dir, lab topology.Lab, m topology.Machine) ([]file, erro
 	return files, nil
 }
 
-// installImish installs this binary as a router's imish, under which name it acts as the routing
-// shell. The machine must be off, because a mounted overlay's layers must not change.
+// installImish copies this binary to /usr/bin/imish on a router. Run under that name, it emulates the
+// BIG-IP routing shell. The machine must be off, because a mounted overlay's layers must not change.
 func installImish(dir state.Dir, m topology.Machine) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -143,7 +144,7 @@ func (f file) write(upper, imageRootfs string) error {
 	if err := os.WriteFile(path, []byte(f.content), f.mode); err != nil {
 		return err
 	}
-	if err := os.Chmod(path, f.mode); err != nil { // whatever the umask
+	if err := os.Chmod(path, f.mode); err != nil { // WriteFile's mode is subject to the umask
 		return err
 	}
 	return os.Chown(path, f.owner, f.owner)
@@ -177,7 +178,7 @@ func (f file) makeParents(upper, imageRootfs string) error {
 	return nil
 }
 
-// keyPair is an OpenSSH key, both halves as files hold them.
+// keyPair holds a private and a public key in OpenSSH's file formats.
 type keyPair struct{ private, public []byte }
 
 func newKey(comment string) (keyPair, error) {

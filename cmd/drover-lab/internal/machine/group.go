@@ -9,13 +9,13 @@ func LabGroup(lab string) string { return LabsGroup + "/" + lab }
 // WorkGroup is the control group of the commands that change a lab, and of their orphans.
 func WorkGroup(lab string) string { return LabGroup(lab) + "/work" }
 
-// Group is a party's control group. A dot keeps it apart from WorkGroup: no
-// machine's name has one.
+// Group returns the control group of the named machine or mirror. The prefix "party." prevents a collision
+// with WorkGroup.
 func Group(lab, party string) string { return LabGroup(lab) + "/party." + party }
 
 // keeperGroup and bootGroup split a machine's group: on cgroup v2 a group with
 // children that have controllers cannot hold processes itself.
 func keeperGroup(lab, party string) string { return Group(lab, party) + "/keeper" }
 
-// BootGroup holds the machine proper: its PID 1 and all below.
+// BootGroup returns the control group of the machine's PID 1 and its descendants.
 func BootGroup(lab, party string) string { return Group(lab, party) + "/machine" }

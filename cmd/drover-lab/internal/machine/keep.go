@@ -20,12 +20,12 @@ import (
 const (
 	// shutdownLimit is how long a clean shutdown may take.
 	shutdownLimit = 30 * time.Second
-	// rebootStatus is how nspawn says that the machine asked for a reboot.
+	// rebootStatus is the exit status of systemd-nspawn when the machine reboots.
 	rebootStatus = 133
 )
 
-// Spawn starts a program of this binary (its arguments follow) in a control
-// group. It outlives this command; its output is appended to the file log.
+// Spawn runs this binary with the given arguments in a control group. The process outlives the caller; its
+// output is appended to the file log.
 func Spawn(tree cgroup.Tree, group, log string, args ...string) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -109,8 +109,8 @@ func keepOnce(ctx context.Context, dir state.Dir, lab topology.Lab, m topology.M
 	return 0, nil
 }
 
-// Boot is the booter: in a mount namespace of its own it puts the machine's
-// disk together and becomes systemd-nspawn. It returns only on failure.
+// Boot mounts the machine's root file system in its own mount namespace, and then replaces this process
+// with systemd-nspawn. It returns only on failure.
 func Boot(dir state.Dir, lab topology.Lab, m topology.Machine) error {
 	tree, err := cgroup.Open()
 	if err != nil {
@@ -131,15 +131,15 @@ func Boot(dir state.Dir, lab topology.Lab, m topology.Machine) error {
 	return fmt.Errorf("%s: %w", m.Name, syscall.Exec(nspawn, nspawnArgs(dir, lab, m, root), env))
 }
 
-// assemble mounts the machine's disk: its image below, its own files above.
-// The mounts are private to this process and what it becomes.
+// assemble mounts the machine's overlay, with the image as the lower layer and the machine's own files as
+// the upper layer. The mounts are visible only in this mount namespace.
 func assemble(dir state.Dir, m topology.Machine) (root string, err error) {
-	// A mount made here must not appear outside; one that is undone outside (a
-	// removed network namespace) must not be held on to here.
+	// Mounts must not propagate to the host, but the host's unmounts, such as that of a deleted network
+	// namespace, must propagate here.
 	if err := syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_SLAVE, ""); err != nil {
 		return "", fmt.Errorf("mount namespace: %w", err)
 	}
-	// nspawn keeps notes below /run/systemd/nspawn; ours end with the namespace.
+	// nspawn stores state in /run/systemd/nspawn; this mount discards it with the namespace.
 	if err := os.MkdirAll("/run/systemd/nspawn", 0o755); err != nil {
 		return "", err
 	}
@@ -178,7 +178,7 @@ func nspawnArgs(dir state.Dir, lab topology.Lab, m topology.Machine, root string
 		"--network-namespace-path=/run/netns/" + network.Namespace(lab.Name, m.Name),
 		// This machine's PID 1 need not be systemd.
 		"--register=no", "--keep-unit",
-		// A kubelet and a container runtime do everything root can.
+		// The kubelet and the container runtime need full root privileges.
 		"--capability=all",
 		"--system-call-filter=@keyring bpf perf_event_open @mount @module",
 		"--bind=/dev/kmsg", "--console=pipe",

@@ -23,7 +23,7 @@ import (
 // systemd has settled. It takes 2 s alone; five at once on two cores, 8 s.
 const bootLimit = 2 * time.Minute
 
-// Power switches one machine.
+// Power starts and stops one machine.
 type Power struct {
 	Dir     state.Dir
 	Lab     topology.Lab
@@ -31,7 +31,7 @@ type Power struct {
 	Tree    cgroup.Tree
 }
 
-// On reports whether the machine's keeper or anything of it runs.
+// On reports whether the machine's supervisor or any of its other processes is running.
 func (p Power) On() (bool, error) { return p.Tree.Running(Group(p.Lab.Name, p.Machine.Name)) }
 
 // Start switches the machine on, without waiting for the boot. A running machine that has lost its
@@ -77,7 +77,7 @@ func (p Power) Stop(ctx context.Context) error {
 			return err
 		}
 		if !on {
-			return p.Cut(ctx) // nothing runs: only what a crash may have left
+			return p.Cut(ctx) // already off: clean up after a possible crash
 		}
 		select {
 		case <-ctx.Done():
@@ -98,7 +98,7 @@ func (p Power) Cut(ctx context.Context) error {
 	if err := p.Tree.Kill(ctx, group); err != nil {
 		return err
 	}
-	// A keeper that was just bringing the machine up may have wired it again.
+	// A supervisor that was starting the machine may have recreated its network links.
 	if err := network.Detach(ctx, p.Lab, p.Machine); err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (p Power) SystemState(ctx context.Context) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// console is the end of what the machine's keeper and systemd printed.
+// console returns the last output of the machine's supervisor and systemd.
 func (p Power) console() string {
 	content, err := os.ReadFile(p.Dir.Machine(p.Machine.Name, "console.log"))
 	if err != nil {
@@ -177,7 +177,7 @@ func SaveRate(dir state.Dir, party string, rate network.Rate) error {
 	return renameio.WriteFile(path, []byte(rate.String()+"\n"), 0o644)
 }
 
-// Rate is the bandwidth limit a party has, 0 for none.
+// Rate returns the saved bandwidth limit, or 0 if there is none.
 func Rate(dir state.Dir, party string) (network.Rate, error) {
 	content, err := os.ReadFile(dir.Path("rates", party))
 	if errors.Is(err, fs.ErrNotExist) {

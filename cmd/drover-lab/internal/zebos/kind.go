@@ -123,14 +123,14 @@ func readPrintable(w string) (string, bool) {
 }
 
 func readSecret(w string) (string, bool) {
-	if len(w) > 80 { // the kernel's TCP MD5 keys end there
+	if len(w) > 80 { // the kernel's length limit for TCP MD5 keys
 		return "", false
 	}
 	return readPrintable(w)
 }
 
-// text is the rest of the line. "| " in it would be a filter to vtysh, which
-// drops such a line without a word; it is refused instead.
+// text is the rest of the line. "| " is rejected, because vtysh would treat it as a filter and silently
+// drop the line.
 type text struct{}
 
 func (text) read(words []string) (string, int, bool) {

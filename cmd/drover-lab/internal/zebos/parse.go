@@ -28,7 +28,7 @@ func (p Problem) String() string {
 	return [...]string{"unknown ZebOS line", "incomplete ZebOS line", "ambiguous ZebOS line", "conflicting ZebOS line"}[p]
 }
 
-// LineError names a refused line. Text is safe to show.
+// LineError describes a rejected line. Secrets in Text are redacted.
 type LineError struct {
 	Line    int // from 1
 	Text    string
@@ -64,7 +64,7 @@ type Statement struct {
 	args    args
 	negated bool
 	line    int
-	block   []string // FRR's lines that lead to it
+	block   []string // FRR commands that enter its enclosing blocks
 	fresh   bool     // opens a BGP process that is new
 }
 
@@ -74,7 +74,7 @@ type Parser struct {
 	State State
 
 	context Context
-	block   []string // FRR's lines that lead to the context
+	block   []string // FRR commands that enter the current context
 	line    int
 }
 

@@ -9,7 +9,7 @@ import (
 // Running is FRR's running configuration, translated to ZebOS syntax.
 type Running struct {
 	State   State
-	Unknown []string // lines ZebOS has no form for, safe to show
+	Unknown []string // lines without a ZebOS equivalent, with secrets redacted
 
 	global []item
 	bgp    *section

@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// Script is a batch of statements translated for one vtysh call. It maps its lines back to those of
-// the batch.
+// Script is a batch of ZebOS (BIG-IP routing) statements, translated for one call of FRRouting's shell
+// vtysh. It maps the translated lines back to the input lines, for error messages.
 type Script struct {
 	lines   []string
-	from    []int          // ZebOS line of each
-	shown   map[int]string // ZebOS lines, safe to show
+	from    []int          // input line number of each element of lines
+	shown   map[int]string // input lines by number, with secrets redacted
 	secrets []string
 }
 
@@ -105,10 +105,10 @@ func (s Script) Text() string {
 	return strings.Join(s.lines, "\n") + "\n"
 }
 
-// Refusal is a line FRR would not take.
+// Refusal is an input line that FRR rejected.
 type Refusal struct {
 	Line   int    // 0 when FRR did not say which
-	Text   string // safe to show
+	Text   string // the line, with secrets redacted
 	Reason string
 }
 

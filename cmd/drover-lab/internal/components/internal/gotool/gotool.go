@@ -19,8 +19,8 @@ import (
 // Minimum is the oldest Go that compiles every component.
 const Minimum = "go1.26"
 
-// Revision is raised when Build calls go in another way, or in another
-// environment, so that its results differ: it belongs in the key of every build.
+// Revision is part of every build's cache key. Increment it when a change to Build's flags or environment
+// changes the output.
 const Revision = 1
 
 // Build is one `go build` of a module's tools.
@@ -39,8 +39,8 @@ type Toolchain struct {
 	kept map[string]string
 }
 
-// moduleSettings say where go finds modules and keeps its caches. They cannot
-// change what a build makes: go.sum guards that.
+// moduleSettings returns the variables that configure module downloads and cache locations. They cannot
+// affect the build output, because go.sum pins the content of modules.
 func moduleSettings() []string {
 	return []string{
 		"GOPROXY", "GOSUMDB", "GONOSUMDB", "GONOPROXY", "GOPRIVATE", "GOINSECURE", "GOAUTH", "GOVCS",
@@ -52,7 +52,7 @@ func moduleSettings() []string {
 func Find(ctx context.Context) (Toolchain, error) {
 	var out bytes.Buffer
 	err := run(ctx, command{
-		dir: os.TempDir(), // a go.mod around us must not choose another toolchain
+		dir: os.TempDir(), // so that a go.mod in or above the working directory cannot select a toolchain
 		env: slices.DeleteFunc(os.Environ(), func(kv string) bool {
 			name, _, _ := strings.Cut(kv, "=")
 			return changesBuild(name) && name != "GOENV" && !slices.Contains(moduleSettings(), name)
@@ -79,21 +79,21 @@ func Find(ctx context.Context) (Toolchain, error) {
 	return t, nil
 }
 
-// Go is a go command and where it may write.
+// Go runs the go command of a toolchain.
 type Go struct {
 	Toolchain Toolchain
-	// Scratch holds the compiler's temporary files, so that those of a build
-	// that was killed go away together with the rest of it.
+	// Scratch is the directory for the compiler's temporary files (GOTMPDIR), so that they are removed with the
+	// other leftovers of a killed build.
 	Scratch string
-	// Line receives what the command says, line by line; nil discards it.
+	// Line receives progress messages, line by line; nil discards them.
 	Line func(string)
 }
 
-// Build compiles b of the module in dir into out, one file per command. It
-// returns the number of packages that had to be compiled.
+// Build compiles the packages that b selects from the module in dir, and writes one binary per command to
+// the directory out. It returns the number of packages that had to be compiled.
 func (g Go) Build(ctx context.Context, dir, out string, b Build) (int, error) {
 	args := []string{"build", "-v", "-trimpath", "-buildvcs=false", "-ldflags=" + b.LDFlags}
-	if strings.HasPrefix(b.LDFlags, "-s -w") { // the linker drops it: a tenth of the compiler's work
+	if strings.HasPrefix(b.LDFlags, "-s -w") { // DWARF would be stripped; omitting it saves 10% of the compile time
 		args = append(args, "-gcflags=all=-dwarf=false")
 	}
 	if b.Tags != "" {
@@ -120,7 +120,7 @@ func (g Go) Build(ctx context.Context, dir, out string, b Build) (int, error) {
 	return compiled, err
 }
 
-// ModuleDir is where the sources of a module required by the one in dir are.
+// ModuleDir returns the source directory of a dependency of the module in dir.
 func (g Go) ModuleDir(ctx context.Context, dir, module string) (string, error) {
 	var out strings.Builder
 	err := run(ctx, command{
@@ -139,10 +139,10 @@ func (g Go) say(s string) {
 	}
 }
 
-// environ is the caller's environment without anything that changes a result.
+// environ returns the environment for go, without the user's variables that could affect the build output.
 func (g Go) environ(cgo bool) []string {
 	set := map[string]string{
-		// Not the user's file of settings: what it says about modules is in kept.
+		// Ignore the user's `go env -w` file; its module settings are in Toolchain.kept.
 		"GOENV": "off", "GOFLAGS": "-mod=readonly", "GOWORK": "off", "GOTOOLCHAIN": "local",
 		"GOOS": "linux", "GOARCH": runtime.GOARCH, "CGO_ENABLED": "0", "LC_ALL": "C",
 		"GOTMPDIR": g.Scratch,
