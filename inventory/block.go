@@ -18,11 +18,11 @@ type decoder struct {
 	problems diag.Problems
 	files    map[string][]byte
 	sources  sources
-	start    diag.Range // of the first file; problems of the whole inventory are shown there
+	start    diag.Range // start of the first file, where inventory-wide problems are reported
 
 	seen map[string]diag.Range // blocks that may occur only once, by kind
-	// rows is set while the rows of a for_each are read. repeated holds the positions that the rows
-	// share: a problem there is reported once, for the first row.
+	// rows is true while the elements (rows) of a for_each are decoded. repeated holds the source positions
+	// that the rows share: a problem there is reported once, for the first row.
 	rows     bool
 	repeated map[diag.Range]bool
 	// incomplete is set when part of the inventory could not be read. Blocks that seem to be

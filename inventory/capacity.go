@@ -7,18 +7,18 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// CapacityCheck is a capacity check as the inventory can refer to it: every check can be waived,
-// and some have thresholds.
+// CapacityCheck describes a check of the cluster's sizing that the inventory can refer to by ID. Every check
+// can be waived (its result accepted), and some have configurable thresholds.
 type CapacityCheck struct {
 	ID   string
-	Unit string // of its thresholds; empty if none can be set
-	// Warn and Fail are the thresholds that can be set. With Least, values below the thresholds are
-	// problems; otherwise values above them.
+	Unit string // unit of the thresholds; empty if none can be set
+	// Warn and Fail say which thresholds can be set. If Least is true, the thresholds are minimums; otherwise
+	// they are maximums.
 	Warn, Fail, Least bool
 }
 
-// CapacityChecks returns the capacity checks in the order of the reference. The IDs are API: never
-// rename or reuse one. A test compares the reference with this list.
+// CapacityChecks returns the capacity checks in the order of the reference documentation, which a test
+// compares with this list. The IDs are a public interface: never rename or reuse one.
 func CapacityChecks() []CapacityCheck {
 	return []CapacityCheck{
 		{ID: "master-count"}, {ID: "quorum-domain"}, {ID: "failure-domains"},
@@ -48,7 +48,7 @@ func CapacityChecks() []CapacityCheck {
 	}
 }
 
-// Threshold sets the values from which a check is a WARN or a FAIL. nil keeps drover's own value.
+// Threshold sets the values at which a check warns or fails. A nil value keeps the default.
 type Threshold struct {
 	Where Where    `json:"-"`
 	Check string   `json:"check"`

@@ -43,7 +43,7 @@ const (
 	CodeWaiver             = "inventory-waiver" // unknown check or host, or the same waiver twice
 	CodeThreshold          = "inventory-threshold"
 	CodeDate               = "inventory-date"
-	CodeWait               = "inventory-wait" // wait, although drover configures the BIG-IP itself
+	CodeWait               = "inventory-wait" // wait is set for a BIG-IP that drover configures
 	CodeURL                = "inventory-url"
 	CodeHostKey            = "inventory-host-key"
 	CodeTaint              = "inventory-taint"
@@ -51,7 +51,7 @@ const (
 	CodeModelled           = "inventory-modelled"        // a setting or flag that has its own attribute
 	CodeRelied             = "inventory-relied"          // a flag that drover sets and relies on
 	CodeUnknownSetting     = "inventory-unknown-setting" // a flag or field that the program does not have
-	CodeUnused             = "inventory-unused"          // an attribute without effect there
+	CodeUnused             = "inventory-unused"          // an attribute that has no effect in its block
 	CodeForEach            = "inventory-for-each"
 	CodeVariableType       = "inventory-variable-type"
 	CodeVariableUnset      = "inventory-variable-unset"

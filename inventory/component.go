@@ -11,7 +11,7 @@ import (
 // defaults, so that drover connects as `ssh HOST` does.
 type SSH struct {
 	Where          Where  `json:"-"`
-	Address        string `json:"address,omitempty"` // only of a BIG-IP: the management address
+	Address        string `json:"address,omitempty"` // management address; BIG-IPs only
 	User           string `json:"user,omitempty"`
 	Become         Become `json:"become"`
 	BecomePassword Secret `json:"become_password,omitzero"` // for sudo

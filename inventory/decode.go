@@ -20,8 +20,8 @@ var (
 	podCounts  = limits{1, 1024, CodeOutOfRange}
 )
 
-// waits limits how long apply waits for an operator to configure a BIG-IP. Less is too short to
-// type anything; more would block the hosts for too long.
+// waits limits how long apply waits for an operator to configure a BIG-IP. A shorter wait leaves no time to
+// type the commands; a longer one would block the hosts for too long.
 var waits = span{10, 24 * 60 * 60}
 
 // blocks decodes the blocks of one file into the cluster, in any order. Each file is decoded on its
@@ -162,7 +162,7 @@ func decodeBigIP(b *block) BigIP {
 	return f5
 }
 
-// decodeHosts decodes a block into one host or, with for_each, into one host for each row.
+// decodeHosts decodes a block into one host or, with for_each, into one host for each element.
 func decodeHosts(b *block, r Role) []Host {
 	var hosts []Host
 	b.rows(func(row *block) { hosts = append(hosts, decodeHost(row, r)) })

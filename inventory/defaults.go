@@ -9,8 +9,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// lockFile is the default name of the lock file. It is in the directory of the file that has the
-// cluster block.
+// lockFile is the default name of the file that pins the digests of downloads. It is in the directory of the
+// file that has the cluster block.
 const lockFile = "artifacts.lock.json"
 
 // manualWait is the default time that apply waits for an operator to configure a BIG-IP.
@@ -19,8 +19,8 @@ const manualWait Seconds = 10 * 60
 // masterTaint keeps ordinary pods off the masters.
 var masterTaint = Taint{Key: "node-role.kubernetes.io/control-plane", Effect: "NoSchedule"}
 
-// defaults returns the values of an empty inventory. The versions are tested together:
-// TestDefaultVersions compares them with those that the lab builds.
+// defaults returns the values of an empty inventory. The versions are tested together: TestDefaultVersions
+// compares them with those built for drover-lab, the test environment.
 func defaults(s sources) *Cluster {
 	return &Cluster{
 		Kubernetes:  "1.37.2",
@@ -95,7 +95,7 @@ func (c *Cluster) wheres() []*Where {
 	}
 }
 
-// inherit returns s for one machine, with all for the settings that s does not have.
+// inherit returns one machine's SSH settings s, with unset ones taken from the cluster-wide settings, all.
 func (s SSH) inherit(all SSH) SSH {
 	merged := all
 	merged.Where = s.Where.inherit(all.Where)
@@ -115,8 +115,8 @@ func (s SSH) inherit(all SSH) SSH {
 	return merged
 }
 
-// inherit returns k for one host, merged into the settings of all hosts. Single settings and flags of
-// k win.
+// inherit merges one host's kubelet settings k into the cluster-wide settings, all. Where both have a setting
+// or flag, k takes precedence.
 func (k Kubelet) inherit(all Kubelet) Kubelet {
 	merged := Kubelet{
 		Where: k.Where.inherit(all.Where), MaxPods: all.MaxPods,
@@ -134,7 +134,8 @@ func (k Kubelet) inherit(all Kubelet) Kubelet {
 	return merged
 }
 
-// inherit merges nested maps. All other values of s replace those of all.
+// inherit merges s into the cluster-wide settings, all. Nested maps are merged; for other values, s takes
+// precedence.
 func (s Settings) inherit(all Settings) Settings {
 	if len(s) == 0 {
 		return all

@@ -4,8 +4,8 @@ import "strings"
 
 // Effect is what happens to a running cluster when an attribute changes.
 type Effect struct {
-	Fixed    bool     // nothing changes: the cluster keeps its first value
-	Restarts []string // services on hosts, and workloads in pods
+	Fixed    bool     // the attribute cannot be changed once the cluster exists
+	Restarts []string // the systemd services and pod workloads that a change restarts
 }
 
 // Effects returns the effect of each attribute by its path: "cluster.api.port" is the attribute

@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Strings that describe connections, and taints.
+// This file parses attributes that hold URLs, host names, SSH host keys and taints.
 
 // url reads the URL of a web server, with or without a path.
 func (b *formats) url(name string, dst *string) {

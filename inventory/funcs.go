@@ -134,8 +134,7 @@ func nonsensitiveFunc() function.Function {
 
 var hugeWidth = regexp.MustCompile(`%[^a-zA-Z%]*[0-9]{4}`)
 
-// formatFunc is the standard format function with a limit on widths, which would otherwise fill the
-// memory.
+// formatFunc is the standard format function with a limit on field widths: a huge width could exhaust memory.
 func formatFunc() function.Function {
 	return function.New(&function.Spec{
 		Params:   []function.Parameter{{Name: "format", Type: cty.String}},
@@ -150,7 +149,7 @@ func formatFunc() function.Function {
 	})
 }
 
-// cidrHostFunc returns the address with a number in a network. A negative number counts from the
+// cidrHostFunc implements cidrhost, which returns the n-th address of a network. A negative n counts from the
 // end.
 func cidrHostFunc() function.Function {
 	return networkFunc([]string{"number"}, func(network netip.Prefix, n []int64) (string, error) {

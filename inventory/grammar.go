@@ -180,8 +180,8 @@ var thresholdSpec = blockSpec{
 	},
 }
 
-// expiringWaiveSpec is the waive block of capacity. It needs an end date: to accept a result for
-// good, set another threshold.
+// expiringWaiveSpec is the waive block inside capacity. It requires an expiry date; to accept a result
+// permanently, the operator changes the check's threshold instead.
 var expiringWaiveSpec = blockSpec{
 	kind: "waive", named: true, label: "master-memory", several: true,
 	help: "Accepts for a while what the capacity check of this name finds.",
@@ -204,7 +204,7 @@ var preflightSpec = blockSpec{
 	help: "What the preflight finds on hosts and you accept.",
 }
 
-// waiveSpec accepts the result of a check. The block has the name of the check.
+// waiveSpec is the block with which an operator accepts a failed check. Its label is the name of the check.
 var waiveSpec = blockSpec{
 	kind: "waive", named: true, label: "port-taken", several: true,
 	help: "Accepts what the check of this name finds. [reference-checks](reference-checks.md) lists all names.",

@@ -65,7 +65,7 @@ var kubeProxySpec = blockSpec{
 	help: "kube-proxy, which makes services reachable on each host. It restarts on one host first.",
 }
 
-// programSpec is a component of which only flags can be set.
+// programSpec returns the block of a component whose only attribute is extra_args.
 func programSpec(kind, program, help string) blockSpec {
 	return blockSpec{kind: kind, help: help, attrs: []attrSpec{extraArgsAttr(program)}}
 }

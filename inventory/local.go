@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// locals evaluates the locals of all files. They may refer to each other in any order, but not in a
-// circle.
+// locals evaluates the locals blocks of all files. Locals may refer to each other in any order, but must not
+// form a cycle.
 func (d *decoder) locals(files []*block, vars map[string]cty.Value) map[string]cty.Value {
 	l := &locals{d: d, vars: vars, exprs: map[string]localExpr{}, values: map[string]cty.Value{}}
 	places := map[string]diag.Range{}
@@ -74,7 +74,7 @@ func (l *locals) resolve(name string, path []string) {
 			}
 		}
 	}
-	if _, done := l.values[name]; done { // it is part of a circle
+	if _, done := l.values[name]; done { // it is part of a cycle
 		return
 	}
 	b := e.block.withVariables(map[string]cty.Value{

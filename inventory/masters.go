@@ -8,9 +8,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// ReadyToProvision returns the problem of an inventory without a list of masters. Without the list,
-// a missing file could lead to a second, smaller cluster. drover-lab creates only machines and does
-// not need the list.
+// ReadyToProvision returns a problem if the cluster block does not list its masters. Without the list, a
+// missing inventory file would go unnoticed, and drover could create a second cluster from the remaining
+// masters. Load does not require the list because drover-lab, which only creates machines, does not need it.
 func (c *Cluster) ReadyToProvision() diag.Problems {
 	if len(c.Masters) > 0 {
 		return nil

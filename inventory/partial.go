@@ -8,18 +8,18 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// LoadPart is like Load, but for an inventory of which a part is still missing: missing hosts are
-// no problem.
+// LoadPart is like Load, but accepts an incomplete inventory: it does not report missing hosts or a missing
+// cluster block.
 func (o Options) LoadPart(paths ...string) (*Cluster, diag.Problems) {
 	d := newDecoder()
 	d.part = true
 	return d.loadPaths(o, paths)
 }
 
-// partialCodes are the codes of problems that the missing part may solve.
+// partialCodes are the codes of problems that may occur only because the inventory is incomplete.
 var partialCodes = []string{CodeNoCluster, CodeNoMasters, CodeUnknownMaster, CodeRouteReflectors, CodeWaiver}
 
-// dropPartial drops the problems that the missing part may solve.
+// dropPartial discards the problems in partialCodes if the inventory is loaded by LoadPart.
 func (d *decoder) dropPartial() {
 	if d.part {
 		d.problems = slices.DeleteFunc(d.problems, func(p diag.Problem) bool { return slices.Contains(partialCodes, p.Code) })
@@ -40,7 +40,8 @@ func Holds(name string, paths ...string) bool {
 	return false
 }
 
-// instead returns the text that Options sets for a file. src is nil if the file counts as missing.
+// instead returns the content with which Options.Instead replaces a file. If ok is true and src is nil, the
+// file is treated as missing.
 func (o Options) instead(name string) (src []byte, ok bool) {
 	for other, src := range o.Instead {
 		if filepath.Clean(other) == name {

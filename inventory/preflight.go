@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Preflight is the block preflight: the results of host checks that the operator accepts.
+// Preflight holds the preflight block, which lists the failed host checks that the operator accepts.
 type Preflight struct {
 	Where   Where    `json:"-"`
 	Waivers []Waiver `json:"waivers,omitempty"`
@@ -19,11 +19,11 @@ type Waiver struct {
 	Check  string   `json:"check"`
 	Hosts  []string `json:"hosts,omitempty"` // empty: all hosts
 	Reason string   `json:"reason"`
-	// Expires is the last day on which the waiver counts. Empty: it never expires.
+	// Expires is the last day on which the waiver applies. If it is empty, the waiver never expires.
 	Expires Date `json:"expires,omitempty"`
 }
 
-// Covers reports whether the waiver counts for this check on this host.
+// Covers reports whether the waiver applies to this check on this host.
 func (w Waiver) Covers(check, host string) bool {
 	return w.Check == check && (len(w.Hosts) == 0 || slices.Contains(w.Hosts, host))
 }

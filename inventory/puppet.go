@@ -11,8 +11,8 @@ type Puppet struct {
 	Hold Seconds `json:"hold_seconds"`
 }
 
-// agentWait limits Wait: agent runs rarely end sooner than the minimum, and more than the maximum
-// is not useful. agentHold limits Hold.
+// agentWait and agentHold are the allowed ranges of Wait and Hold, in seconds. A Puppet run rarely finishes in
+// less than the minimum wait.
 var (
 	agentWait = span{10, 4 * 60 * 60}
 	agentHold = span{10 * 60, 24 * 60 * 60}

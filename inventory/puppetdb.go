@@ -136,7 +136,8 @@ func (b *formats) certname(name string, dst *string) {
 	*dst = ""
 }
 
-// checkCertnames reports a certname of two hosts. Both would get the SSH host keys of one.
+// checkCertnames reports two hosts with the same certname. PuppetDB would return the same SSH host keys for
+// both.
 func (d validator) checkCertnames(c *Cluster) {
 	first := map[string]Host{}
 	for _, h := range c.Hosts() {

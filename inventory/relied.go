@@ -6,9 +6,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// reservedFlags are flags that drover sets and relies on, by block: paths of data and certificates,
-// addresses and ports. With other values the cluster might run, but drover would not find it. The
-// text is what to do instead; empty means that there is no alternative.
+// reservedFlags lists, by block kind, the flags that extra_args must not set: paths of data and certificates,
+// addresses and ports. With other values the cluster might run, but drover could not manage it. Each flag maps
+// to advice on what to do instead, or to "" if there is no alternative.
 var reservedFlags = map[string]map[string]string{
 	etcdSpec.kind: {
 		"data-dir": "mount the disk at /var/lib/etcd", "wal-dir": "mount the disk at /var/lib/etcd/member/wal", "config-file": "", "name": "",
@@ -40,7 +40,8 @@ var reservedFlags = map[string]map[string]string{
 	kubeProxySpec.kind: {"config": "write the settings in config", "hostname-override": "give the block the name that the node should have", "kubeconfig": ""},
 }
 
-// reserved reports a flag that drover relies on.
+// reserved reports whether flag is in reservedFlags, and if so records a problem. name is the attribute that
+// sets the flag.
 func (b *values) reserved(name, flag string, at diag.Range) bool {
 	fix, is := reservedFlags[b.spec.kind][flag]
 	if !is {

@@ -25,17 +25,18 @@ type attrSpec struct {
 	required bool
 	secret   bool // may have a sensitive value, and is never shown
 
-	// The other fields are for the reference. A test writes it and compares it with the loader.
+	// The remaining fields are for the reference documentation, which a test generates and checks against the
+	// loader.
 
 	help string // one or two sentences
 	// unset says what applies without the attribute, if the loader has no default value for it.
 	unset string
-	// with is a line that the example needs beside it.
+	// with is another line of HCL that the example needs in order to be valid.
 	with string
-	// fixed means that a cluster keeps its first value.
+	// fixed means that the value cannot be changed once the cluster exists.
 	fixed bool
-	// restarts are the services that restart after a change, in alphabetical order. A test compares
-	// them with the resources that drover makes of an inventory.
+	// restarts lists the services that restart after a change, in alphabetical order. A test compares the list
+	// with the resources that drover derives from an inventory.
 	restarts string
 }
 

@@ -158,7 +158,8 @@ func flagText(v cty.Value) (string, bool) {
 	return "", false
 }
 
-// modelled reports a setting that has its own attribute. With both, one value would silently win.
+// modelled reports a key of config or extra_args for which there is a dedicated attribute, attr. If both were
+// allowed, one would silently override the other.
 func (b *block) modelled(name, key, attr string) {
 	b.d.report(diag.Problem{
 		Code: CodeModelled, At: b.where.AtKey(name, key).Ptr(),

@@ -12,7 +12,7 @@ import (
 // empty. Whole lines are removed because that needs no parser and works in files that do not parse.
 type sources map[string][]string
 
-// secretWords are strings of which every match of secretName contains one.
+// secretWords are a fast pre-check for secretName: a line can only match if it contains one of them.
 var secretWords = []string{"passw", "passphrase", "secret", "token", "sensitive"}
 
 // Secrets are found by attribute name, so that misspelt and misplaced passwords are hidden as well.
@@ -48,7 +48,7 @@ func (s sources) add(f file) {
 	}
 }
 
-// secretLines returns how many lines, from the first on, a secret in the first line takes.
+// secretLines returns the number of lines spanned by a secret that starts in lines[0], or 0 if there is none.
 func secretLines(lines []string) int {
 	n := 0
 	lower := strings.ToLower(lines[0])

@@ -12,9 +12,9 @@ import (
 	"github.com/droverctl/drover/inventory/internal/upstream"
 )
 
-// checkSettings checks flags and configuration of upstream programs, so that mistakes do not show
-// only on the hosts. It runs before hosts inherit settings from the cluster, so that each setting
-// is checked once, where it is written.
+// checkSettings checks the flags and configuration that the inventory passes to etcd and Kubernetes, so that
+// mistakes are found before they reach a host. It runs before hosts inherit settings from the cluster, so that
+// each setting is checked once, where it is written.
 func (d *decoder) checkSettings(c *Cluster) {
 	s := settingsChecker{d, map[string]bool{}, c.Etcd.Where.Written("version")}
 	s.program("etcd", c.Etcd.Version, c.Etcd.Where, c.Etcd.ExtraArgs, nil)
@@ -33,8 +33,9 @@ func (d *decoder) checkSettings(c *Cluster) {
 type settingsChecker struct {
 	d        *decoder
 	reported map[string]bool
-	// written is set if the inventory has the version. Otherwise the setting is checked against the
-	// default version, but an existing cluster may run another one.
+	// written is true if the inventory sets the program's version. Otherwise settings are checked against the
+	// default version, which an existing cluster may not run, so errors are saved in Cluster.assumed instead
+	// of being reported.
 	written bool
 }
 

@@ -11,8 +11,8 @@ import (
 // validator checks the decoded cluster as a whole, and reports to its decoder.
 type validator struct{ *decoder }
 
-// validate checks what needs more than one block. Invalid values were reported before and are zero
-// here, so they are skipped.
+// validate runs the checks that involve more than one block. Invalid values have already been reported and set
+// to zero, so they are skipped.
 func (d validator) validate() {
 	c := d.cluster
 	d.checkNames(c)

@@ -45,7 +45,7 @@ func (b *values) evaluate(name string) (v cty.Value, ok bool) {
 	return v, true
 }
 
-// value returns the value of an attribute without marks. The value is fully known.
+// value returns the fully known value of an attribute, with cty marks such as "sensitive" removed.
 func (b *values) value(name string) (v cty.Value, ok bool) {
 	v, ok = b.evaluate(name)
 	if !ok {
@@ -210,7 +210,7 @@ func choice[T ~string](b *block, name string, dst *T, options ...T) {
 	})
 }
 
-// limits is the allowed range of a whole number, and the code of the problem outside of it.
+// limits is the allowed range of an integer, and the problem code to report for a value outside that range.
 type limits struct {
 	min, max int64
 	code     string
@@ -252,7 +252,7 @@ func number[T ~int | ~uint32](b *block, name string, dst *T, l limits) {
 	*dst = T(n)
 }
 
-// float reads a number of at least 0, whole or not. *dst stays nil without one.
+// float reads a non-negative number. It leaves *dst unchanged if the attribute is unset or invalid.
 func (b *values) float(name string, dst **float64) {
 	v, ok := b.value(name)
 	if !ok {

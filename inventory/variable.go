@@ -17,7 +17,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Options are what an inventory is read with, besides its files.
+// Options supply variable values and file overrides for loading an inventory.
 type Options struct {
 	Vars     []string // NAME=VALUE; override VarFiles, which override DROVER_VAR_NAME in the environment
 	VarFiles []string // HCL files of NAME = VALUE, or JSON objects; later files override earlier ones

@@ -13,13 +13,13 @@ type APIServer struct {
 	Address     netip.Addr   // address of the master, published to the other API servers
 	ServiceCIDR netip.Prefix //
 	Domain      string       // domain of services; empty means cluster.local
-	// EtcdServers are URLs such as https://10.90.0.11:2379. As with kubeadm, they only contain the
-	// master's own member, so that a new master does not change the others. If that member is down,
-	// the load balancer skips this API server.
+	// EtcdServers are URLs such as https://10.90.0.11:2379. As with kubeadm, only the master's own etcd member
+	// is listed, so that adding a master does not reconfigure the others. If that member is down, the load
+	// balancer skips this API server.
 	EtcdServers []string
-	// ShutdownDelay is how long a stopping API server continues to serve while /readyz already
-	// fails. It must be longer than the load balancers need to notice. 0 means 10 s, which is
-	// enough for drover's own load balancer. The usual monitor of a BIG-IP (5 s, 16 s) needs 20 s.
+	// ShutdownDelay is how long a stopping API server continues to serve while /readyz already fails. It must
+	// be longer than the load balancers need to notice. 0 means 10 s, which is enough for drover's own load
+	// balancer. A BIG-IP's usual health monitor (interval 5 s, timeout 16 s) needs 20 s.
 	ShutdownDelay time.Duration
 }
 

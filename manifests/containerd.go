@@ -9,9 +9,9 @@ import (
 // Containerd is the container runtime of a host.
 type Containerd struct {
 	Service
-	// SandboxImage is the pause image, such as registry.k8s.io/pause:3.10.2. With a digest, it has
-	// no tag, because containerd names pulled images like this, and the kubelet's image garbage
-	// collection would delete it under another name. SandboxTag is then the name with the tag.
+	// SandboxImage is the pause image, such as registry.k8s.io/pause:3.10.2. If it is pinned by digest, it
+	// must have no tag: containerd stores the image as NAME@DIGEST, and the kubelet would garbage-collect it
+	// if the configured name differed. SandboxTag then holds NAME:TAG.
 	SandboxImage, SandboxTag string
 	CgroupDriver             CgroupDriver
 	// Proxy is the URL of a proxy for pulling images, except from the hosts in NoProxy, which are
@@ -30,8 +30,8 @@ type RegistryMirror struct {
 	Mirror string
 	// PlainHTTP uses HTTP instead of HTTPS. Images with a digest are still verified, tags are not.
 	PlainHTTP bool
-	// Fallback pulls from the registry itself if the mirror lacks an image. If hosts cannot reach
-	// the registry, errors take long.
+	// Fallback pulls from the registry itself if the mirror lacks an image. If hosts cannot reach the
+	// registry, such a pull is slow to fail.
 	Fallback bool
 }
 

@@ -32,8 +32,8 @@ type Object = map[string]any
 type Service struct {
 	// ExtraArgs are flags without their dashes. They override drover's.
 	ExtraArgs map[string]string
-	// RestrictOOMScore does not set oom_score_adj, because on some hosts even root must not lower
-	// it (containers without CAP_SYS_RESOURCE) and the unit would not start.
+	// RestrictOOMScore leaves oom_score_adj unset. On some hosts (containers without CAP_SYS_RESOURCE) even
+	// root cannot lower it, and the unit would fail to start.
 	RestrictOOMScore bool
 }
 

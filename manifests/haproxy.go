@@ -41,8 +41,8 @@ func (l LoadBalancer) Files() ([]File, error) {
 // HostPort returns the address and port of the API server.
 func (b Backend) HostPort() string { return netip.AddrPortFrom(b.Address, APIServerPort).String() }
 
-// Backends parses the API servers from a configuration that [LoadBalancer] has rendered. It tells
-// which hosts are masters if the cluster does not answer.
+// Backends parses the API servers from a configuration that [LoadBalancer] has rendered. This identifies the
+// masters when the Kubernetes API is unreachable.
 func Backends(config string) []Backend {
 	var out []Backend
 	for line := range strings.Lines(config) {

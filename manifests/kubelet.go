@@ -14,8 +14,8 @@ const (
 	CgroupFS      CgroupDriver = "cgroupfs"
 )
 
-// Kubelet is the kubelet of a host. Its Node must exist before it starts. Otherwise it requests its
-// serving certificate ten seconds later.
+// Kubelet configures the kubelet of a host. The Node object must exist before the kubelet starts, or the
+// kubelet's request for a serving certificate is delayed by ten seconds.
 type Kubelet struct {
 	Service
 	NodeName   string

@@ -34,8 +34,8 @@ func RBAC() ([]Object, error) {
 	return objects("rbac.yaml", struct{ Admins, KubeletAPIAdmins string }{GroupAdmins, GroupKubeletAPIAdmins})
 }
 
-// Namespaces returns labels for existing namespaces: pods in kube-system may use the host, as
-// calico-node does. For all others the baseline policy applies.
+// Namespaces returns the Pod Security labels for existing namespaces. kube-system allows privileged pods,
+// which calico-node needs. The baseline policy applies to all other namespaces.
 func Namespaces() ([]Object, error) { return objects("namespaces.yaml", nil) }
 
 // objects renders a file with several YAML documents.

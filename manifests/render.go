@@ -48,17 +48,18 @@ func renderUnit(name string, s Service, a args, stop int) (File, error) {
 	return File{UnitDir + "/" + name, 0o644, text, Restart}, err
 }
 
-// proxies begins the line with which units ignore the global proxy of the host.
+// proxies is the start of the unit file line that clears the host's global proxy settings.
 var proxies = []byte("\nEnvironment=HTTP_PROXY= ")
 
-// sandbox matches containerd's setting of a pause image with a digest, after the line with the tag.
+// sandbox matches the line of containerd's configuration that pins the pause image by digest, and the comment
+// above it, which has the image's tagged name.
 var sandbox = regexp.MustCompile(`(?m)^  # (\S+)\n  sandbox = '\S+@\S+'$`)
 
-// Former returns the content that drover wrote before 2026-12 in place of this one. Both are
-// equivalent, and a file is identified by the digest of the former content, so that an upgrade of
-// drover changes no file and restarts no service.
+// Former converts a rendered file to the equivalent form that drover wrote before December 2026: without the
+// proxy line, and with the pause image named by tag. Files are compared by the digest of that form, so that
+// upgrading drover rewrites no file and restarts no service.
 func Former(content []byte) []byte {
-	if before, line, found := bytes.Cut(content, proxies); found { // no regular expression: each of a thousand hosts has units
+	if before, line, found := bytes.Cut(content, proxies); found { // avoids a regexp, for speed in large clusters
 		_, after, _ := bytes.Cut(line, []byte("\n"))
 		content = slices.Concat(before, []byte("\n"), after)
 	}

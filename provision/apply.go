@@ -22,14 +22,15 @@ type Result struct {
 	Rollbacks []string
 }
 
-// Apply applies a plan and observes each resource again after its change. It stops if the lock is lost.
+// Apply carries out a plan and verifies each resource after changing it. It stops if the lock, which keeps
+// other drover runs from changing the cluster, is lost.
 func (l *Lock) Apply(p *Plan, sink report.Sink) Result {
 	if err := readKeys(l.Context(), l.client.fleet, p.found); err != nil {
 		return Result{Report: report.Report{Stopped: err}}
 	}
 	l.run.Gone, l.run.Leaving = p.removedWithoutReset(), p.machinesToRemove()
 	if l.recordStart(); len(l.run.Leaving) > 0 {
-		<-l.started // a run that resumes this one may find these machines only in the history
+		<-l.started // wait for the history entry: a resumed run may have no other record of these machines
 	}
 	r := l.execute(p, sink)
 	recordReport(&l.run, r.Report)
@@ -37,7 +38,7 @@ func (l *Lock) Apply(p *Plan, sink report.Sink) Result {
 	return r
 }
 
-// execute runs the engine, and then the rollbacks.
+// execute makes the plan's changes, and then rolls back failed attempts to take nodes out of service.
 func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	c, ctx := l.client, l.Context()
 	source, api := c.source(p.found.Cluster), p.found.State.Access
@@ -74,8 +75,9 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	return Result{Report: r, Rollbacks: rollBack(ctx, p, r)}
 }
 
-// prepareHost returns the hook that runs before the first change on a host. It disables the Puppet agent, and marks
-// the host's Puppet fact as changing until the run rewrites it.
+// prepareHost returns the hook that runs before the first change on a host. The hook disables the Puppet
+// agent. If the plan updates the fact that drover publishes to Puppet, the hook also marks that fact as
+// changing until the run rewrites it.
 func prepareHost(p plan.Plan, agents *fleet.PuppetAgents, writers map[string]host.Writer) func(ctx context.Context, name string, waiting func(string)) error {
 	factChanges := map[string]bool{} // hosts whose existing fact is rewritten
 	for _, c := range p.Pending() {

@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// artifactPeers sets up the distribution of the plan's releases from host to host. It returns nil if each host gets
-// them from the origin.
+// artifactPeers sets up fan-out, in which hosts download the release files that the plan installs from each
+// other instead of from the mirror or upstream. It returns nil if the inventory does not enable fan-out.
 func artifactPeers(of *inventory.Cluster, p plan.Plan, byID map[plan.ID]resource.Resource, sink report.Sink, now func() time.Time) *fanout.Peers {
 	if !of.Artifacts.FanOut {
 		return nil

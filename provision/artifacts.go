@@ -21,9 +21,9 @@ type LockOptions struct {
 	Cache         string // as in Options
 }
 
-// LockArtifacts downloads every release of the inventory and adds its digest to the lock file, along with the digests
-// of the cluster's images. Existing digests are replaced only on request. Releases are locked even if images cannot
-// be.
+// LockArtifacts downloads every release file (binary, archive or manifest) that the inventory needs, and pins
+// its digest in the lock file, along with the digests of the cluster's images. Existing digests are replaced
+// only on request. The digests of releases are saved even if those of images cannot be resolved.
 func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, onLocked func(component, version, digest string, published bool)) error {
 	have, err := artifact.ReadLock(c.Artifacts.Lock)
 	if err != nil {

@@ -21,7 +21,8 @@ type CheckReport struct {
 	Unseen []string
 	// Waiting lists pending upgrades, which apply does not install.
 	Waiting []string
-	// Run is a live run that holds the fleet lock, or nil. Same means that it uses the same inventory.
+	// Run is the active drover run that holds the cluster-wide lock, or nil. Same is true if that run uses the
+	// same inventory as this check.
 	Run  *LockEntry
 	Same bool
 }
@@ -31,8 +32,9 @@ func (r CheckReport) InSync() bool {
 	return len(r.Away) == 0 && len(r.Unseen) == 0 && len(r.Plan.Pending()) == 0
 }
 
-// Check probes every host in one round trip and compares the result with the inventory. It writes nothing. It reads
-// the fleet lock again only if something differs or the probes found it held.
+// Check probes every host in one round trip and compares the result with the inventory. It writes nothing. If
+// something differs or the probes found the cluster locked, it reads the lock again to see whether another run
+// is making changes.
 func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, error) {
 	r := CheckReport{Cluster: c.Name}
 	o.noDetails, o.ReadOnly = true, true

@@ -22,7 +22,7 @@ type Options struct {
 	// Cache is a directory for downloads. "" disables it.
 	Cache string
 
-	noDetails bool // plans get no details, which may take a second command on a host
+	noDetails bool // omit the details of changes from plans; they can cost a second command per host
 }
 
 func (o Options) withDefaults() Options {
@@ -38,14 +38,14 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Client works on one cluster. It owns the connections.
+// Client observes one cluster and plans changes to it. It owns the SSH and API connections.
 type Client struct {
 	cluster *inventory.Cluster // as loaded
 	options Options
 	fleet   *fleet.Fleet
 	calico  map[string][]byte // Calico's release manifests, by version
 	last    *observed.State   // the latest observation, which holds the API client; nil before the first
-	lock    *Lock             // the latest lock; nil before the first
+	lock    *Lock             // the cluster-wide lock most recently acquired; nil before the first
 }
 
 // NewClient returns a client that has no connections yet. The caller closes it.
@@ -66,7 +66,7 @@ func (c *Client) closeAPI() {
 	}
 }
 
-// source returns the means to observe a cluster over the client's connections.
+// source returns an observed.Source that reads the cluster's state over the client's connections.
 func (c *Client) source(of *inventory.Cluster) observed.Source {
 	return observed.Source{Cluster: of, Fleet: c.fleet, Now: c.options.Now, Permit: c.permit}
 }

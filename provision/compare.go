@@ -65,7 +65,7 @@ func states(ctx context.Context, found assess.Result, wanted resource.Set) (map[
 					states[i] = plan.Unseen()
 				}
 				if states[i].Equal(items[i].Want) {
-					states[i] = items[i].Want // only differences take memory
+					states[i] = items[i].Want // share the equal value to save memory
 				}
 			}
 		})

@@ -1,4 +1,4 @@
-// Package provision changes clusters. A Client observes one and returns the Plan of an operation. A Lock, which is
-// the fleet lock while this run holds it, applies the plan and returns the Result. The read-only reports are in
-// packages status and readiness.
+// Package provision installs and changes clusters. A Client observes a cluster and returns the Plan for an
+// operation. Applying the plan requires a Lock, the cluster-wide "fleet lock" that excludes other drover runs;
+// Lock.Apply returns the Result. The read-only reports are in packages status and readiness.
 package provision

@@ -9,8 +9,9 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// recheckGates waits again for the gates that were already satisfied before the run, because its changes may have
-// disturbed them. The run succeeds only if they recover.
+// recheckGates runs after a plan has been applied. A gate is a step that waits for a health condition, such as
+// a Node being Ready. Gates that were satisfied at planning time were skipped, but the changes may have
+// disrupted them, so they are awaited now. Any that do not recover are added to r as failures.
 func recheckGates(ctx context.Context, w resource.Env, p *Plan, r report.Report, sink report.Sink, now func() time.Time) report.Report {
 	if len(r.Outcomes) == 0 || len(r.Failed()) > 0 {
 		return r

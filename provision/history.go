@@ -32,8 +32,9 @@ func History(ctx context.Context, c *inventory.Cluster, o Options) (runs []Run, 
 	return runs, running, unreachable
 }
 
-// recordStart records the start of the run in the background. A run that only acquires and releases the lock is not
-// recorded: later runs would take the removals in its record for started or finished.
+// recordStart writes the start of the run to the history, in the background. It is not called for a run that
+// only acquires and releases the lock: later runs would wrongly conclude from that entry that its node
+// removals had started or finished.
 func (l *Lock) recordStart() {
 	l.started = make(chan struct{})
 	run := l.run

@@ -52,11 +52,11 @@ type Problem struct {
 	Host     string // the host with the problem, if any
 	Summary  string // one line: what is wrong
 	Detail   string // why it is wrong, when the summary does not say it
-	Fix      string // the next step; every problem has one, or an Override
-	Override string // the flag that permits it; empty when none does
-	Waived   string // the inventory's reason to accept it; empty when it does not
-	Measured string // what a check found, for scripts; empty when no check did
-	Wanted   string // what that check wants instead
+	Fix      string // what to do next; required unless Override is set
+	Override string // the flag that lets the run proceed anyway, if any
+	Waived   string // the reason that the inventory gives for accepting the problem, if any
+	Measured string // the value that a check measured, if any; for scripts
+	Wanted   string // the value that the check requires
 	Severity Severity
 	At       *Range
 	Source   string // the line at the start of At; empty if unknown or secret

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// kind is a kind the API serves.
+// kind describes a resource type that the simulated Kubernetes API serves.
 type kind struct {
 	group, version, kind, plural string
 	namespaced                   bool

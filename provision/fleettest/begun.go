@@ -9,8 +9,9 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// startBegun simulates a start script that notes the InvocationID and the inputs of the unit. note is the
-// argument of its echo, and the file. With keep, a unit that the file already names is not started.
+// startBegun simulates a script that starts a systemd unit and then writes the unit's InvocationID and the
+// digest of its inputs to a file. note is the rest of the script's echo command, in the form `TEXT" >FILE`. If
+// keep is true and the file already records the running invocation, the unit is not restarted.
 func (h *Host) startBegun(s *hosttest.State, unit, note string, keep bool) host.Result {
 	text, file, _ := strings.Cut(note, `" >`)
 	begun := func() string {

@@ -54,7 +54,8 @@ func statements(s hosttest.State) []string {
 	return strings.FieldsFunc(s.Files[runningConfig].Content, func(r rune) bool { return r == '\n' })
 }
 
-// imish simulates the routing shell: it shows what -e asks for, or reads statements.
+// imish simulates the BIG-IP's routing shell. It answers the show command given with -e, or applies
+// configuration statements from stdin.
 func (b *BigIP) imish(s *hosttest.State, c hosttest.Call) host.Result {
 	config := statements(*s)
 	if len(c.Argv) == 3 {
@@ -169,8 +170,8 @@ func (b *BigIP) routes(config []string) string {
 	return out.String() + services.String()
 }
 
-// bird simulates the client of a host's own BGP daemon: sessions with all other hosts on which Calico
-// runs, and with the BIG-IPs.
+// bird simulates querying BIRD, Calico's BGP daemon, on a host. It lists established sessions with all other
+// joined hosts and with the BIG-IPs.
 func (h *Host) bird(*hosttest.State, hosttest.Call) host.Result {
 	if !h.joined.Load() {
 		return host.Result{Exit: 1, Stderr: []byte("no BIRD of Calico's runs\n")}

@@ -83,10 +83,11 @@ func Essence(name, content string) string {
 	return stableDigest(content)
 }
 
-// timeOfWriting matches the stamp at the start of a line of record.drover.
+// timeOfWriting matches the file size and timestamps at the start of a line of record.drover, drover's list of
+// the files installed from a release.
 const timeOfWriting = `(?m)^\d+(?:\.\d+)+ `
 
-// inOrder removes the stamps from a record of installed files and sorts its lines.
+// inOrder removes the sizes and timestamps from a record.drover file and sorts its lines.
 func inOrder(record string) string {
 	lines := strings.Split(regexp.MustCompile(timeOfWriting).ReplaceAllString(record, ""), "\n")
 	slices.Sort(lines)

@@ -12,7 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// copies are the releases that a host serves to other hosts, by URL path: "/NONCE/DIGEST".
+// copies simulates a host's part in fan-out, where hosts download release files from each other. It tracks the
+// files that the host serves, by URL path: "/NONCE/DIGEST".
 type copies struct {
 	// corrupt means that the served copies have wrong digests.
 	corrupt atomic.Bool
@@ -50,7 +51,7 @@ func (c *copies) has(name string) bool {
 	return c.have[name]
 }
 
-// end simulates the end of a distribution.
+// end simulates the script that ends fan-out: the host discards its copies.
 func (c *copies) end(*hosttest.State, hosttest.Call) host.Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()

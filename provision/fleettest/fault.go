@@ -60,7 +60,7 @@ func (ms *machines) Restore(s Saved) {
 	ms.api.writes, ms.api.fault = 0, hosttest.Fault{}
 }
 
-// Machines returns the hosts of the inventory, followed by supplanted machines.
+// Machines returns the hosts of the inventory, followed by the old machines that Fleet.Supplant replaced.
 func (ms *machines) Machines() []*Host {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()

@@ -86,7 +86,7 @@ func New(tb testing.TB, binary string, conf Config) *Fleet {
 		tb.Fatal(err)
 	}
 	manifest := calicotest.Manifest(tb)
-	var images sync.Map // their manifests, by digest
+	var images sync.Map // image manifests, by digest
 	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/calico.yaml") {
 			_, _ = w.Write(manifest)
@@ -318,7 +318,7 @@ func (f *Fleet) write(name string, content []byte) {
 	}
 }
 
-// makeKey makes the operator's key.
+// makeKey generates the SSH key with which drover logs in.
 func (f *Fleet) makeKey() error {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {

@@ -341,7 +341,7 @@ func (h *Host) stopControlPlane() {
 	}
 }
 
-// retire simulates the script that lists or stops a master's control plane units.
+// retire simulates the script that lists or stops the control plane units of a master that is being removed.
 func (h *Host) retire(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) < 4 || c.Argv[2] != membership+"/started" {
 		return notSimulated(c)
@@ -361,7 +361,7 @@ func (h *Host) retire(s *hosttest.State, c hosttest.Call) host.Result {
 	return host.Result{Stdout: []byte("@@drover-removal@@ running" + running + "\n@@drover-removal@@ end\n")}
 }
 
-// wipe simulates the reset of a host.
+// wipe simulates resetting a host to bare, its state before drover installed anything.
 func (h *Host) wipe(s *hosttest.State, bare hosttest.State) host.Result {
 	maps.DeleteFunc(s.Files, func(name string, _ hosttest.File) bool {
 		_, before := bare.Files[name]

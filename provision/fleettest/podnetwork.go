@@ -18,7 +18,8 @@ var podNet = netip.MustParsePrefix("10.128.0.0/9")
 
 var errNoAnswer = errors.New("connect: no route to host")
 
-// Mute makes all pods unreachable, and calls asked for each connection attempt. nil undoes it.
+// Mute makes all pods unreachable. The callback asked runs on each connection attempt. Mute(nil) makes the
+// pods reachable again.
 func (ms *machines) Mute(asked func()) { ms.muted.Store(&asked) }
 
 // podUnreachable reports whether address belongs to a pod and Mute is in effect.

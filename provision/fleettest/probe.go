@@ -22,8 +22,8 @@ type answer struct {
 	text   []byte
 }
 
-// probed simulates the probe script: it parses the requested files, units and sysctls from the
-// script, and prints their state.
+// probed simulates the read-only script with which drover inspects a host. It extracts the requested files,
+// units and sysctls from the script, and prints their state.
 func (h *Host) probed(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	a := &h.probe
@@ -83,7 +83,7 @@ func (h *Host) probeOutput(s *hosttest.State, script string) ([]byte, error) {
 		return nil, err
 	}
 	var out strings.Builder
-	if _, before, ok := strings.Cut(script, "\n(\n"); ok { // the cluster's keys are asked for, too
+	if _, before, ok := strings.Cut(script, "\n(\n"); ok { // the script also reads the cluster's keys
 		before, _, _ = strings.Cut(before, "\n)\necho\n")
 		out.Write(bundle(s, hosttest.Call{Stdin: []byte(before)}).Stdout)
 		out.WriteString("\n")

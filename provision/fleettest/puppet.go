@@ -11,8 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// The simulated Puppet agent consists of its lock files and its cached catalog. The timer that
-// re-enables it is a unit.
+// The simulated Puppet agent consists of its lock files and its cached catalog. When drover disables the
+// agent, it records that in the file puppetNote, and starts a systemd timer that re-enables the agent in case
+// drover dies.
 const (
 	puppetProgram = "/usr/bin/puppet"
 	puppetDir     = "/var/cache/puppet"

@@ -12,7 +12,8 @@ func link(s *hosttest.State, target string) hosttest.File {
 	return hosttest.File{Kind: hosttest.Symlink, Target: target, Mode: 0o777, Owner: "root:root", Mtime: s.Now}
 }
 
-// switchRelease simulates the switch of a program to a staged version.
+// switchRelease simulates the upgrade script that points a program's "current" symlink to a version that is
+// already unpacked on the host.
 func switchRelease(s *hosttest.State, script string) host.Result {
 	dir, version := between(script, "\ncd ", "\n"), between(script, `"$(head -n 1 `, "/record.drover)")
 	record, wanted := s.Files[path.Join(dir, version, "record.drover")].Content, between(script, `" != `, " ]")
@@ -26,7 +27,8 @@ func switchRelease(s *hosttest.State, script string) host.Result {
 	return host.Result{}
 }
 
-// switchBack simulates the way back of a unit to the previous versions of its programs.
+// switchBack simulates the rollback script, which restores the previous versions of a unit's programs and
+// restarts the unit.
 func (h *Host) switchBack(s *hosttest.State, script string) host.Result {
 	var back []string
 	for _, program := range strings.Fields(between(script, "\nfor program in ", ";")) {
@@ -47,7 +49,7 @@ func (h *Host) switchBack(s *hosttest.State, script string) host.Result {
 	return res
 }
 
-// broken reports whether a unit's program has a version that does not run.
+// broken reports whether a unit's program is at the version that the test has set as Fleet.BrokenRelease.
 func (h *Host) broken(s *hosttest.State, unit string) bool {
 	program := strings.TrimSuffix(unit, ".service")
 	version := s.Files[path.Join("/opt/drover", program, "current")].Target

@@ -10,7 +10,7 @@ import (
 //go:embed *.schema.json
 var schemas embed.FS
 
-// Schema prints the JSON schema of what a command writes, as "bgp status".
+// Schema prints the JSON schema of a command's output. command is its full name, such as "bgp status".
 func (v View) Schema(command string) error {
 	text, err := schemas.ReadFile(strings.ReplaceAll(command, " ", "-") + ".schema.json")
 	if err != nil {

@@ -19,8 +19,8 @@ type Screen struct {
 	color bool
 }
 
-// NewScreen is the terminal behind w, nil when there is none, or one that does not
-// move its cursor.
+// NewScreen returns the terminal that w writes to. It returns nil if w is not a terminal, or if the terminal
+// does not support cursor movement.
 func NewScreen(w io.Writer, getenv func(string) string) *Screen {
 	f, ok := w.(*os.File)
 	if !ok {
@@ -39,13 +39,14 @@ func NewScreen(w io.Writer, getenv func(string) string) *Screen {
 	}}
 }
 
-// Colors reports whether text there can be bold or in color.
+// Colors reports whether the terminal may show bold or colored text.
 func (s *Screen) Colors() bool { return s != nil && s.color }
 
 // redraw is the refresh interval of the live display.
 const redraw = 200 * time.Millisecond
 
-// live draws a board on the last lines of a terminal, below the permanent output.
+// live keeps redrawing a board, the progress display of a run, on the last lines of a terminal, below the
+// permanent output.
 type live struct {
 	screen *Screen
 	writer *cupwriter.Writer

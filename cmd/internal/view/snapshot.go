@@ -6,7 +6,7 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// Snapshot shows a snapshot of etcd that was taken.
+// Snapshot prints the revision, size, digest and location of an etcd snapshot.
 func (v View) Snapshot(s provision.Snapshot, format Format) error {
 	if format == JSON {
 		return v.json(s)

@@ -154,7 +154,7 @@ func hostSessions(b status.BGPStatus, name string) (text string, well bool) {
 	return text, well
 }
 
-// components is a line for each component and version.
+// components writes a table with a row for each component and version.
 func components(b *strings.Builder, hosts []status.HostStatus) {
 	type kind struct{ name, version string }
 	all, up := map[kind]int{}, map[kind]int{}
@@ -286,7 +286,7 @@ func problems(b *strings.Builder, list []string) {
 	}
 }
 
-// brief is a text's first line.
+// brief returns the first line of text, with an ellipsis if there are more.
 func brief(text string) string {
 	line, _, more := strings.Cut(text, "\n")
 	if more {
@@ -295,5 +295,5 @@ func brief(text string) string {
 	return line
 }
 
-// listed names some of a list.
+// listed joins names for display, and shortens a list of more than maxRows.
 func listed(names []string) string { return listing.Short(names, maxRows) }

@@ -6,11 +6,12 @@ import (
 	"slices"
 )
 
-// maxUnreachable is how many hosts get a warning each and, with more hosts, how many causes do.
+// maxUnreachable limits the warnings about unreachable hosts. Up to this many hosts get one warning each. More
+// hosts are grouped by cause, and at most this many causes are shown.
 const maxUnreachable = 10
 
-// Away warns about unreachable hosts; what is the consequence for each. Many hosts are grouped by cause,
-// so that a rack without power does not produce a hundred equal lines.
+// Away warns about unreachable hosts. The parameter what follows each host's name and states the consequence.
+// Many hosts are grouped by cause, so that a rack without power does not produce a hundred identical lines.
 func (v View) Away(what string, hosts map[string]error) {
 	names := slices.Sorted(maps.Keys(hosts))
 	if len(names) <= maxUnreachable {

@@ -8,9 +8,9 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
-// Validation is what validate found.
+// Validation is the result of `drover validate`.
 type Validation struct {
-	Cluster  *inventory.Cluster // nil: it could not be read
+	Cluster  *inventory.Cluster // nil if the inventory could not be loaded
 	Problems diag.Problems
 	Capacity []readiness.CapacityCheck
 }
@@ -18,19 +18,20 @@ type Validation struct {
 type validationJSON struct {
 	SchemaVersion int                      `json:"schema_version"`
 	Cluster       string                   `json:"cluster,omitempty"`
-	Valid         bool                     `json:"valid"` // the inventory; capacity is judged apart
+	Valid         bool                     `json:"valid"` // ignores the results of capacity checks
 	Problems      []problem                `json:"problems"`
 	Capacity      []capacityJSON           `json:"capacity"`
 	Worst         readiness.CapacityStatus `json:"capacity_worst,omitempty"`
 }
 
-// capacityJSON puts the place beside the check as the problems have it.
+// capacityJSON is a capacity check with its position in the inventory, in the format used for problems.
 type capacityJSON struct {
 	readiness.CapacityCheck
 	At string `json:"at,omitempty"` // file:line:column
 }
 
-// Validation shows what validate found: problems as messages, the rest as data.
+// Validation prints the result of `drover validate`. In text format, problems go to v.Err and the verdict to
+// v.Out.
 func (v View) Validation(found Validation, f Format) error {
 	if f == JSON {
 		return v.json(validationDocument(found))

@@ -11,14 +11,14 @@ import (
 type Version struct {
 	SchemaVersion int                `json:"schema_version"`
 	Version       string             `json:"version"`
-	Commit        string             `json:"commit"` // in full
-	Date          string             `json:"date"`   // of the commit, in RFC 3339
+	Commit        string             `json:"commit"` // full hash
+	Date          string             `json:"date"`   // commit date, in RFC 3339
 	Go            string             `json:"go"`
 	Platform      string             `json:"platform"`   // GOOS/GOARCH
-	Components    inventory.Versions `json:"components"` // of a new cluster
+	Components    inventory.Versions `json:"components"` // default versions for a new cluster
 }
 
-// Line is the version in one line: scripts read it.
+// Line returns the version as one line, which scripts parse.
 func (v Version) Line() string {
 	return fmt.Sprintf("drover %s %s %s", v.Version, v.Go, v.Platform)
 }

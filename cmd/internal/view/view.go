@@ -11,19 +11,20 @@ import (
 // View writes to a command's streams: data to Out, messages to Err.
 type View struct {
 	Out, Err io.Writer
-	// Log is how messages are shown.
+	// Log is the format of messages.
 	Log LogFormat
-	// Screen is the terminal behind Err, nil where there is none to draw on.
+	// Screen is the terminal that Err writes to, or nil if Err is not a terminal that can be drawn on.
 	Screen *Screen
 	// Keep also receives every message, for the run's log. It may be nil.
 	Keep report.Sink
-	// Clean takes secrets out of messages; nil takes out none.
+	// Clean removes secrets from a message. It may be nil.
 	Clean func(string) string
-	// Repeat are the inventory flags of this invocation, such as "-i prod1". Suggested commands repeat them.
+	// Repeat holds the inventory flags of this invocation, such as "-i prod1". They are added to the drover
+	// commands that the output suggests.
 	Repeat string
 }
 
-// Format is how data is shown; it is a flag.
+// Format is an output format. It can be used as the value of a command-line flag.
 type Format string
 
 // The formats.
@@ -39,7 +40,7 @@ func (f *Format) String() string { return string(*f) }
 // Words returns the valid values.
 func (f *Format) Words() []string { return []string{string(Text), string(JSON)} }
 
-// Set takes one of the formats.
+// Set parses the flag's value: text or json.
 func (f *Format) Set(s string) error {
 	switch v := Format(s); v {
 	case Text, JSON:
@@ -49,7 +50,7 @@ func (f *Format) Set(s string) error {
 	return fmt.Errorf("want %s or %s", Text, JSON)
 }
 
-// Type is what help calls the flag's value.
+// Type returns the name of the flag's value in help texts.
 func (f *Format) Type() string { return "format" }
 
 // FormatOrHTML is a Format flag that also accepts html.
@@ -58,7 +59,7 @@ type FormatOrHTML struct{ Format }
 // Words returns the valid values, including html.
 func (f *FormatOrHTML) Words() []string { return append(f.Format.Words(), string(HTML)) }
 
-// Set takes one of the formats, or html.
+// Set parses the flag's value: text, json or html.
 func (f *FormatOrHTML) Set(s string) error {
 	if s != string(HTML) && f.Format.Set(s) != nil {
 		return fmt.Errorf("want %s, %s or %s", Text, JSON, HTML)
@@ -73,7 +74,7 @@ func (v View) Line(s string) error {
 	return err
 }
 
-// json writes a document.
+// json writes document to v.Out as indented JSON.
 func (v View) json(document any) error {
 	e := json.NewEncoder(v.Out)
 	e.SetIndent("", "  ")

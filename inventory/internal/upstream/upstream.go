@@ -25,7 +25,7 @@ var flags embed.FS
 // Program is an upstream program, such as the kubelet.
 type Program struct {
 	Name    string
-	Version string   // the version that the flags and settings are of
+	Version string   // the version that the flags and settings were taken from
 	Flags   []string // without dashes
 	// Values are the allowed values of some settings. The program does not start with any other
 	// value. The list has only the settings that are most often misspelt.

@@ -12,7 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// usualCommands returns the default handlers. They accept only the options that drover uses.
+// usualCommands returns the commands that every fake host simulates, by name. The drover-* entries stand in
+// for drover's shell scripts. The handlers accept only the options that drover uses.
 func usualCommands() map[string]Handler {
 	return map[string]Handler{
 		"drover-write-files": writeFiles,
@@ -48,7 +49,7 @@ func out(s string) host.Result { return host.Result{Stdout: []byte(s)} }
 // refused is the result of a call that the handler does not simulate.
 func refused(c Call) host.Result { return fail(64, "hosttest: %q is not simulated; add it", c.Argv) }
 
-// options splits flags of single letters from operands.
+// options separates single-letter flags from operands. ok is false if a flag is not in letters.
 func options(c Call, letters string) (flags string, operands []string, ok bool) {
 	for i, w := range c.Argv[1:] {
 		if w == "--" {

@@ -8,7 +8,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// fileContents simulates the script that reads the files whose changed lines a plan shows.
+// fileContents simulates the script that reads files from a host so that a plan can show diffs. Its arguments
+// are a size limit and the paths. It prints each file in base64, truncated to the limit.
 func fileContents(s *State, c Call) host.Result {
 	limit, err := strconv.Atoi(c.Argv[1])
 	if err != nil {

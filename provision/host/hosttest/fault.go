@@ -15,7 +15,7 @@ type (
 )
 
 const (
-	Fail Effect = "fail" // an exit code
+	Fail Effect = "fail" // the command exits with an error
 	Hang Effect = "hang" // no answer, until the caller gives up
 	Cut  Effect = "cut"  // the connection breaks
 	// The machine loses power and boots again at once.
@@ -30,11 +30,11 @@ const (
 
 // Fault is a failure that is injected into one operation.
 type Fault struct {
-	N     int    // with the N-th operation; 0: the first that matches
-	Match string // a part of its argv; "": any
+	N     int    // trigger on the N-th operation; 0 means the first that matches
+	Match string // substring that the command line must contain; "" matches all
 	Do    Effect
 	When  Moment
-	Bytes int // Amid: after so many bytes
+	Bytes int // for Amid: the number of bytes after which to trigger
 
 	Exit   int // Fail: the exit code; 1 when 0
 	Stderr string

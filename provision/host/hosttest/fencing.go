@@ -8,7 +8,9 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// epoch is the fencing token of a command.
+// epoch is the fencing token of a command: a number that grows each time a drover run acquires the
+// cluster-wide lock. A host records the highest one in dir and rejects lower ones, so that a run that has lost
+// the lock cannot change the host.
 type epoch struct {
 	dir string
 	n   uint64 // 0: the command is not fenced
@@ -51,7 +53,7 @@ func (s *State) admit(e epoch) (_ host.Result, ok bool) {
 	return host.Result{}, true
 }
 
-// Epoch is the highest epoch of the fleet's lock that has changed the machine.
+// Epoch returns the highest fencing token that the machine has recorded, or 0.
 func (s *State) Epoch() (top uint64) {
 	for _, name := range s.Below("/var/lib/drover/epoch") {
 		n, _ := strconv.ParseUint(path.Base(name), 10, 64) // 0 is no epoch
@@ -60,8 +62,8 @@ func (s *State) Epoch() (top uint64) {
 	return top
 }
 
-// OfLock reports whether a file belongs to the fleet's lock or history, and so differs between
-// runs.
+// OfLock reports whether a file belongs to drover's cluster-wide lock or run history. Such files differ
+// between runs.
 func OfLock(name string) bool {
 	for _, dir := range []string{"lock", "epoch", "history"} {
 		if dir = "/var/lib/drover/" + dir; name == dir || strings.HasPrefix(name, dir+"/") {

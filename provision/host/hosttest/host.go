@@ -59,8 +59,8 @@ func (h *Host) Handle(argv0 string, f Handler) {
 	h.commands[argv0] = f
 }
 
-// Precede calls f before an existing handler, which is named by its command or by the first line of
-// its script.
+// Precede arranges for f to run before an existing handler. begins identifies the handler: it is a command
+// name, or the first line of a script.
 func (h *Host) Precede(begins string, f func(s *State, c Call)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -22,11 +22,11 @@ const (
 
 // Op is a recorded operation. On a real machine, every user could read its Argv in /proc.
 type Op struct {
-	N           int // from 1
+	N           int // sequence number, starting at 1
 	Kind        OpKind
-	Argv        []string // of the command itself
+	Argv        []string // the command without sudo and wrappers
 	Line        string   // over SSH: all that was sent, with sudo and quotes
-	Path        string   // of a written file
+	Path        string   // the file written, if any
 	Stdin       []byte
 	StdinSHA256 string
 	StdinSize   int
@@ -51,7 +51,7 @@ func (h *Host) begin(op Op) (Fault, int) {
 	return Fault{}, op.N
 }
 
-// record completes an operation. The lock is held.
+// record stores the input and exit code of operation n. The caller holds h.mu.
 func (h *Host) record(n int, stdin []byte, exit int) {
 	sum := sha256.Sum256(stdin)
 	op := &h.ops[n-1]

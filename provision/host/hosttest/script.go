@@ -12,8 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// scripted runs the script with the real local sh. The directory in its second argument is copied
-// to the local disk before, and back afterwards.
+// scripted handles a command by running its script with the real local sh instead of simulating it. The fake
+// host's directory named in c.Argv[2] is first copied to the local disk, and is copied back afterwards.
 func scripted(s *State, c Call) host.Result {
 	if c.Script == "" || len(c.Argv) < 3 {
 		return refused(c)

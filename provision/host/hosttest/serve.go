@@ -30,11 +30,11 @@ type Config struct {
 	Sudo     Sudo            // for users other than root
 	// WithoutSudo allows such users to run commands without sudo. Otherwise that fails the test.
 	WithoutSudo bool
-	Latency     time.Duration // of a round trip
-	Banner      string        // that the login shell prints before every command
+	Latency     time.Duration // round-trip time
+	Banner      string        // text that the login shell prints before every command
 	// NoForwarding is AllowTcpForwarding no.
 	NoForwarding bool
-	// MaxSessions is how many a connection may have open at once; 0 is no limit.
+	// MaxSessions limits the open sessions per connection; 0 is no limit.
 	MaxSessions int32
 	// NoSFTP is an sshd_config without a Subsystem sftp.
 	NoSFTP bool
@@ -57,7 +57,7 @@ type Sudo struct {
 	WantsTTY bool // Defaults requiretty
 }
 
-// Server is a machine behind SSH on the loopback.
+// Server is an SSH server on the loopback interface that runs commands on a fake Host.
 type Server struct {
 	Address    string
 	Port       int
@@ -70,7 +70,7 @@ type Server struct {
 
 	mu sync.Mutex
 	activity
-	begun map[string]int // marker of a command → its number
+	begun map[string]int // operation number of each command, by the unique marker that the client sent
 	tries []string
 	outage
 	turns atomic.Int64
@@ -84,7 +84,7 @@ type activity struct {
 	idle  *sync.Cond // signaled when one of them ends
 }
 
-// outage is how a test has degraded a server. Server.mu guards it.
+// outage holds the delays and connection failures that a test has injected. Server.mu guards it.
 type outage struct {
 	pace time.Duration
 	// vanished makes the server close all new connections.
@@ -232,7 +232,7 @@ func (s *Server) work(do func()) {
 	}()
 }
 
-// Slow makes every write over SFTP, from now on, take this long, one at a time.
+// Slow makes each later SFTP write take d. Writes to one file are serialized.
 func (s *Server) Slow(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -301,7 +301,8 @@ func (s *Server) accept(l net.Listener) {
 	}
 }
 
-// Refuse closes the next connections, after sending words instead of the SSH version line.
+// Refuse rejects the given number of new connections. Each receives the text in words instead of the SSH
+// version line, and is then closed.
 func (s *Server) Refuse(times int, words string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,13 +17,13 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// session is one command of a client.
+// session is an SSH session on the test server. It runs one command or the SFTP subsystem.
 type session struct {
 	server *Server
 	conn   *slowConn
 	ch     ssh.Channel
 	in     *bufio.Reader
-	closed chan struct{} // by the client, or with the connection
+	closed chan struct{} // closed when the client ends the session or the connection breaks
 }
 
 func (s *Server) session(c *slowConn, n ssh.NewChannel) {

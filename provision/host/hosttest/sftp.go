@@ -19,7 +19,7 @@ import (
 // that the login user owns.
 type userFiles struct{ *session }
 
-// sftp simulates the subsystem.
+// sftp serves the SFTP subsystem on this session.
 func (x *session) sftp() {
 	defer x.ch.Close()
 	f := userFiles{x}
@@ -123,8 +123,8 @@ func (f *upFile) Close() error {
 	return nil
 }
 
-// keep simulates drover-stage, which keeps the staging directory of an upload until its stdin is
-// closed or the connection is lost.
+// keep simulates the script drover-stage, which creates a temporary directory for an upload and removes it
+// when stdin is closed or the connection is lost.
 func (x *session) keep(n int, argv []string, under epoch) (host.Result, error) {
 	res, err := x.server.host.perform(n, Call{Argv: argv}, under, false)
 	if err != nil || res.Exit != 0 {

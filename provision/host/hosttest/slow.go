@@ -12,7 +12,7 @@ type slowConn struct {
 	net.Conn
 	delay    time.Duration
 	rate     int64 // bytes a second; 0 is no limit
-	drop     int64 // ends after so many bytes; 0 is never
+	drop     int64 // bytes left until the connection is cut; 0 is never
 	queue    chan packet
 	done     chan struct{}
 	turns    *atomic.Int64

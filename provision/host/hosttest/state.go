@@ -23,13 +23,13 @@ type State struct {
 	// Reloads counts systemctl daemon-reload.
 	Reloads int
 
-	staged int // directories for uploads so far
+	staged int // number of upload staging directories created so far
 }
 
 // Kind is the type of a file.
 type Kind string
 
-// The kinds of files a machine knows.
+// The file types that are simulated.
 const (
 	Regular   Kind = "file"
 	Directory Kind = "directory"
@@ -52,7 +52,7 @@ type Unit struct {
 	Masked          bool
 	Started         time.Time
 	Starts          int
-	// FailStart is the reason why it does not come up; "" when it does.
+	// FailStart, if not empty, makes starting the unit fail with this message.
 	FailStart string
 }
 

@@ -13,8 +13,9 @@ import (
 // slightly between boots, and that must not restart the kubelet.
 const coarse = 256 * mib
 
-// OnHost returns the kubelet's reservation by the inventory's model, or false if there is no model.
-// Explicit kubelet settings in the inventory override it.
+// OnHost returns the kubelet settings that reserve CPU and memory on a host, according to the formula (Model)
+// that the inventory selects. It returns false if none is selected. Explicit kubelet settings in the inventory
+// override the result.
 func OnHost(c *inventory.Cluster, h inventory.Host, cores int, memory int64) (Kubelet, bool) {
 	if !c.Capacity.Reserves() {
 		return Kubelet{}, false
@@ -56,7 +57,7 @@ func Kept(c *inventory.Cluster, h inventory.Host, cores int, memory int64) Amoun
 	return sum
 }
 
-// Quantity parses a quantity in a kubelet configuration. A missing or invalid one counts as none.
+// Quantity parses a quantity in a kubelet configuration. A missing or invalid value is zero.
 func Quantity(v any) *resource.Quantity {
 	if v == nil {
 		return &resource.Quantity{}

@@ -5,16 +5,16 @@ import (
 	"strconv"
 )
 
-// Kubelet is the part of a KubeletConfiguration that enforces a Node's figures.
+// Kubelet is the part of a KubeletConfiguration that sets reserved resources and eviction thresholds.
 type Kubelet struct {
 	SystemReserved map[string]string `json:"systemReserved,omitempty"`
 	KubeReserved   map[string]string `json:"kubeReserved,omitempty"`
 	EvictionHard   map[string]string `json:"evictionHard"`
 }
 
-// Kubelet returns the settings: kubeReserved is the model's reservation minus system, so that the sum is
-// never below the model's. All eviction thresholds are set, because setting one disables the defaults of
-// the others.
+// Kubelet returns the kubelet settings for n. The parameter system becomes systemReserved, and the rest of
+// n.Reserved becomes kubeReserved, so that their sum is at least n.Reserved. All eviction thresholds are set,
+// because setting one disables the defaults of the others.
 func (n Node) Kubelet(system Amounts) Kubelet {
 	return Kubelet{
 		SystemReserved: quantities(system),

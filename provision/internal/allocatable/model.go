@@ -5,10 +5,10 @@ import "fmt"
 // Model names a formula for how much of a machine is reserved.
 type Model string
 
-// The models. GDC is meant for on-premises machines and is the default.
+// The models. GDC (Google Distributed Cloud) is meant for on-premises machines and is the default.
 const (
 	GDC      Model = "gdc"
-	GKE      Model = "gke" // the most careful: "conservative"
+	GKE      Model = "gke" // the most conservative
 	EKS      Model = "eks"
 	AKS      Model = "aks"
 	Explicit Model = "explicit" // exactly Machine.Reserved

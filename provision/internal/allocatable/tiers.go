@@ -5,13 +5,15 @@ const (
 	gib = 1 << 30
 )
 
-// googleCPU returns millicores, rounded up so that allocatable CPU is never overstated.
+// googleCPU returns the millicores that GKE reserves on a machine with this many cores. It rounds up, so that
+// allocatable CPU is never overstated.
 func googleCPU(cores int64) int64 {
-	// In hundred-thousandths of a core, per core of the tier.
+	// The rates are in hundred-thousandths of a core: 6000 reserves 6% of each core in that tier.
 	sum := tiers(cores, []tier{{1, 6000}, {2, 1000}, {4, 500}}, 250)
 	return (sum + 99) / 100
 }
 
+// googleMemory returns the memory that GKE reserves on a machine of this size. The rates are percentages.
 func googleMemory(bytes int64) int64 {
 	if bytes < gib {
 		return min(bytes, 255*mib)
@@ -19,10 +21,11 @@ func googleMemory(bytes int64) int64 {
 	return tiers(bytes, []tier{{4 * gib, 25}, {8 * gib, 20}, {16 * gib, 10}, {128 * gib, 6}}, 2) / 100
 }
 
-// tier is a rate for each unit up to a bound.
+// tier is one bracket of a progressive scale: rate applies to each unit between the previous tier's upper
+// bound and this one's.
 type tier struct{ to, rate int64 }
 
-// tiers sums the rates of what lies in each tier, and of the rest.
+// tiers applies a progressive scale to amount, like tax brackets. rest is the rate above the last tier.
 func tiers(amount int64, of []tier, rest int64) (sum int64) {
 	from := int64(0)
 	for _, t := range of {
@@ -32,7 +35,7 @@ func tiers(amount int64, of []tier, rest int64) (sum int64) {
 	return sum + max(0, amount-from)*rest
 }
 
-// azureCPU interpolates linearly in the table of AKS.
+// azureCPU returns the millicores that AKS reserves, interpolating linearly in its published table.
 func azureCPU(cores int64) int64 {
 	table := []tier{{0, 0}, {1, 60}, {2, 100}, {4, 140}, {8, 180}, {16, 260}, {32, 420}, {64, 740}}
 	for i := 1; i < len(table); i++ {
@@ -42,5 +45,5 @@ func azureCPU(cores int64) int64 {
 		}
 	}
 	last := table[len(table)-1]
-	return last.rate + (cores-last.to)*10 // as from 32 to 64
+	return last.rate + (cores-last.to)*10 // continue the slope between 32 and 64 cores
 }

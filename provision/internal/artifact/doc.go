@@ -1,5 +1,5 @@
-// Package artifact downloads and verifies releases. Their URLs follow upstream's layout, and their
-// digests come from the lock file. The digests on a mirror prove nothing, because an attacker can
-// change them together with the files. The package also sends releases to hosts that do not
-// download them.
+// Package artifact downloads and verifies releases: the binaries, archives and manifests of a cluster's
+// components. URLs follow upstream's layout. Expected digests come from a lock file next to the inventory,
+// because an attacker who controls a mirror could change its checksum files too. The package also uploads
+// releases to hosts that do not download them.
 package artifact

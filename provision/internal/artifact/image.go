@@ -36,9 +36,8 @@ func mirrored(c *inventory.Cluster, image string) bool {
 	return c.Artifacts.Registry != "" && slices.Contains(Registries(), registry)
 }
 
-// source returns the name of an image in the lock file. With an own registry, it includes that
-// registry: a copy there may have another digest, and clusters with different mirrors may share a
-// lock file.
+// source returns an image's key in the lock file. If the inventory sets a mirror registry, the key includes
+// it: the copy there may have another digest, and clusters with different mirrors may share a lock file.
 func source(c *inventory.Cluster, image string) string {
 	if mirrored(c, image) {
 		return c.Artifacts.Registry + "/" + image
@@ -72,9 +71,9 @@ func Untagged(image string) string {
 	return image
 }
 
-// ExtendImages returns the lock with the digests of images, as the registry reports them from which
-// hosts pull. Existing digests stay, unless replace is set. The error lists all images that have no
-// digest or are no longer available; the other ones are still in the returned lock.
+// ExtendImages returns a copy of l with the digests of images added. It queries the registry that hosts pull
+// from. Existing digests are kept unless replace is set. The error lists the images that could not be resolved
+// or are no longer available; all others are in the returned Lock even then.
 func (l Lock) ExtendImages(ctx context.Context, f Fetcher, images []string, replace bool, report func(image, digest string)) (Lock, error) {
 	digests, errs := make([]string, len(images)), make([]error, len(images))
 	var all sync.WaitGroup
@@ -142,7 +141,8 @@ func (f Fetcher) image(ctx context.Context, image, known string) (string, error)
 	return "", &host.UnreachableError{Host: from.String(), Op: "asking for the digest of " + image, Err: err}
 }
 
-// registryTransport sends requests to a registry like the hosts.
+// registryTransport sends registry requests as containerd on the hosts does: it passes the original registry
+// to a mirror in ?ns=, and requires TLS unless the inventory allows plain HTTP.
 type registryTransport struct {
 	http.RoundTripper
 	replaces string // the registry that this one replaces, if any

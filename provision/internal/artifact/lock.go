@@ -74,8 +74,8 @@ func (l Lock) Write(path string) error {
 // MissingError is returned if the lock lacks digests of releases.
 type MissingError struct {
 	Paths []string
-	// Unwritten means that the inventory does not set the first one's version, so that the version
-	// of the cluster applies.
+	// Unwritten means that the version of Paths[0] comes from the running cluster, because the inventory sets
+	// none.
 	Unwritten bool
 }
 

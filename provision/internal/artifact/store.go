@@ -18,8 +18,8 @@ import (
 // machine, so a higher number would not be faster.
 const maxUploads = 8
 
-// Store has the releases that a run sends to hosts. Each is downloaded once, when the first host
-// needs it, and verified before it is sent.
+// Store holds the release files (binaries and archives) that drover uploads to hosts. Each is downloaded once,
+// when the first host needs it, and verified before it is sent.
 type Store struct {
 	fetcher Fetcher
 	slots   chan struct{}
@@ -72,7 +72,7 @@ func (s *Store) hostSlot(name string) chan struct{} {
 	return s.hostSlots[name]
 }
 
-// get returns a release. The first caller downloads it, and all callers share an error.
+// get returns a release. The first caller downloads it; the others wait and get the same result or error.
 func (s *Store) get(ctx context.Context, url, digest string) (*storedRelease, error) {
 	s.mu.Lock()
 	key := url + " " + digest

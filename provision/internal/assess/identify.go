@@ -11,7 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/versions"
 )
 
-// keptVersions returns the inventory with the cluster's current versions where it sets none.
+// keptVersions returns the inventory with each unset component version filled in from the running cluster.
+// Settings that are invalid for the default versions (Cluster.Assumed) are errors if the cluster runs those
+// versions, and warnings otherwise.
 func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 	kept, disputed := versions.Keep(a.Cluster, a.State.Probes, versions.Command{Upgrades: a.Scope.Upgrades, SomeHosts: a.Scope.Partial(a.Cluster)})
 	if disputed.HasErrors() {
@@ -31,7 +33,8 @@ func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 	return kept, nil
 }
 
-// requireIdentity refuses if it is unknown which cluster the hosts belong to, or its credentials are unavailable.
+// requireIdentity refuses the operation if it is unknown which cluster the hosts belong to, or if that
+// cluster's credentials are unavailable.
 func (a *assessor) requireIdentity() error {
 	err, unreached := a.State.Err, (*identity.UnreachedMastersError)(nil)
 	if err == nil && a.State.KeysErr == nil {
@@ -48,14 +51,15 @@ func (a *assessor) requireIdentity() error {
 	return a.refuse(a.State.KeysErr)
 }
 
-// RequireAPI refuses a command on single nodes unless the cluster exists and its API answers.
+// RequireAPI returns an error if the command targets individual nodes but the cluster does not exist or its
+// API is unreachable.
 func (r Result) RequireAPI() error {
 	switch {
 	case !r.Scope.Partial(r.Cluster) && len(r.Scope.Leaving) == 0, r.Scope.AnyState:
 		return nil
 	case r.State.Phase != identity.Existing:
 		return errors.New("there is no cluster yet: `drover apply` makes it")
-	case r.State.API.Err != nil: // a warning has the cause
+	case r.State.API.Err != nil: // the cause is reported in a warning
 		return fmt.Errorf("nothing is done to nodes while the cluster's API cannot be asked: %w", cluster.ErrNoCluster)
 	}
 	return nil

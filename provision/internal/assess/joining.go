@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/removal"
 )
 
-// mayDiffer reports whether a host may be another machine than the member of its name, because that member is
-// replaced or removed.
+// mayDiffer reports whether the machine found under this name may differ from the one that joined the cluster.
+// That is allowed if the run replaces or removes the host.
 func (a *assessor) mayDiffer(name string) bool { return a.Scope.Replaces(name) || a.Scope.Leaves(name) }
 
 // refuseReplaceWithoutCluster refuses to replace a master when there is no cluster, as that would create a new one.
@@ -85,14 +85,15 @@ func (a *assessor) findJoiningMasters() error {
 	return nil
 }
 
-// emptyMasters returns the empty masters that this run would install.
+// emptyMasters returns the masters that have nothing installed yet and that this run would install.
 func (a *assessor) emptyMasters() []string {
 	return slices.DeleteFunc(identity.EmptyMasters(a.Scope.Remaining(a.Cluster), a.State.Probes), func(name string) bool {
 		return !a.Scope.Targets[name] || IsRefused(a.Refusals, name)
 	})
 }
 
-// joiner completes j. It refuses if the previous machine is needed for the quorum or is still running.
+// joiner takes j, a master that is about to join etcd, and adds details of the machine that it replaces, if
+// any. It fails if that machine is needed for the quorum or is still running.
 func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
 	one, status := j, a.State.Etcd.Status
 	if j.Former != nil {
@@ -106,7 +107,7 @@ func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
 	h, _ := a.Cluster.Host(j.Name)
 	at := h.Address
 	node := identity.PreviousNode(a.State.Probes[j.Name], a.State.Node(j.Name))
-	unknown := a.State.API.Err != nil // a warning has the cause
+	unknown := a.State.API.Err != nil // the cause is reported in a warning
 	one.FormerNode, one.Elsewhere = node.UID, one.IsElsewhere(at, node)
 	switch {
 	case unknown && one.Elsewhere:

@@ -14,8 +14,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 )
 
-// discoverMembers compares the cluster's members with the inventory. It keeps unlisted (orphaned) members, and
-// refuses a different machine under a member's name.
+// discoverMembers compares the hosts that belong to the running cluster (its members) with the inventory.
+// Members that the inventory omits are recorded in a.Kept, so that the plan leaves them in place. It refuses
+// the operation if a different machine has taken a member's name.
 func (a *assessor) discoverMembers() error {
 	state := a.State
 	if state.Phase != identity.Existing {
@@ -60,8 +61,9 @@ func (a *assessor) discoverMembers() error {
 	return a.findJoiningMasters()
 }
 
-// undeclaredPeerings returns the BIG-IPs that Calico peers with but the inventory does not list, and those whose
-// session password it does not set.
+// undeclaredPeerings returns the BIG-IPs that Calico peers with but the inventory omits, and those whose
+// sessions have a password that the inventory does not mention. peers says for each BIG-IP whether its
+// sessions have a password.
 func undeclaredPeerings(c *inventory.Cluster, peers map[string]bool) (unlisted, withPassword []string) {
 	for _, name := range slices.Sorted(maps.Keys(peers)) {
 		f5, named := c.BigIP(name)
@@ -79,8 +81,9 @@ func unlistedWarning(m cluster.Member) string {
 	return fmt.Sprintf("%s is in the cluster but not in the inventory: drover leaves it alone; `drover node remove %[1]s` removes it", m.Name)
 }
 
-// unlistedMembers returns the members that stay in load balancers and peerings although the inventory lacks them. If
-// the API is unavailable, these include the backends of the hosts' load balancers.
+// unlistedMembers returns the members that the inventory omits; they stay in the load balancer and BGP
+// configurations. If the Nodes could not be listed (unknown), it also looks for masters in the hosts' HAProxy
+// configurations.
 func unlistedMembers(c *inventory.Cluster, members []cluster.Member, seen map[string]facts.Snapshot, unknown bool) desired.Kept {
 	if unknown {
 		for _, h := range c.Hosts() {

@@ -8,8 +8,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 )
 
-// warnOfPeerings warns about BIG-IPs that accept more than the cluster's prefixes, and hosts that announce more than
-// expected. Parse errors are ignored here because the plan reports them.
+// warnOfPeerings warns about BIG-IPs that accept BGP routes outside the cluster's networks, and about hosts
+// that announce more prefixes than expected. For a manually managed BIG-IP, it relies on what BIRD on the
+// hosts reports. Parse errors are ignored here because the plan reports them.
 func (a *assessor) warnOfPeerings() {
 	if a.Scope.Partial(a.Cluster) || len(a.Cluster.BigIPs) == 0 {
 		return

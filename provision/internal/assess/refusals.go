@@ -9,7 +9,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Refusal is a reason to change nothing: the hosts are not what the inventory describes.
+// Refusal is a mismatch between the hosts and the inventory that prevents drover from making changes.
 type Refusal struct {
 	Host string `json:"host,omitempty"` // empty unless it concerns a single host
 	Text string `json:"text"`           // includes the fix
@@ -23,15 +23,15 @@ func IsRefused(all []Refusal, host string) bool {
 // ErrNoKeys means that the API and etcd cannot be queried because no master provided credentials.
 var ErrNoKeys = errors.New("not known: no reachable master provided the cluster's credentials")
 
-// refuse returns err. With Request.Inspect it records err as a refusal and returns nil, provided that a host was
-// probed.
+// refuse normally returns err, which stops the assessment. If the cluster is only being inspected
+// (Request.Inspect) and at least one host was probed, it adds err to a.Refusals and returns nil instead.
 func (a *assessor) refuse(err error) error {
 	seen := func(h inventory.Host) bool { _, seen := a.State.Probes[h.Name]; return seen }
 	if err == nil || !a.inspect || !slices.ContainsFunc(a.Cluster.Hosts(), seen) {
 		return err
 	}
 	for _, r := range refusalsOf(err) {
-		if !slices.Contains(a.Refusals, r) { // two checks may find the same
+		if !slices.Contains(a.Refusals, r) { // two checks may report the same problem
 			a.Refusals = append(a.Refusals, r)
 		}
 	}

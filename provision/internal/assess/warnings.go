@@ -48,8 +48,9 @@ func (a *assessor) warnOfExcluded() {
 	}
 }
 
-// warnOfNotReset warns if a joining host has the name of a machine that was removed without a reset. That machine
-// still has valid kubelet credentials for the name.
+// warnOfNotReset warns if a joining host has the name of a machine that was removed from the cluster without
+// being wiped. That machine still has valid kubelet credentials for the name. A host counts as joining if it
+// lacks drover's membership file (identity.HasNote).
 func (a *assessor) warnOfNotReset() {
 	if a.State.Phase != identity.Existing {
 		return

@@ -10,9 +10,8 @@ import (
 	"strings"
 )
 
-// Render returns the whole configuration to paste into a shell that runs imish, for a BIG-IP
-// without BGP. If it already runs BGP, use [Delta], which keeps the router ID: a change of that
-// ends all sessions.
+// Render returns the complete configuration for a BIG-IP without BGP, to paste into imish, its routing shell.
+// If the BIG-IP already runs BGP, use [Delta], which keeps the router ID: changing it resets all sessions.
 func Render(p Peering) []string {
 	lines, err := Delta("", p)
 	if err != nil { // an empty configuration has no conflicts
@@ -30,9 +29,9 @@ func Paste(lines []string) []string {
 	return append(out, "end", "write")
 }
 
-// Delta returns the lines that are missing in a BIG-IP's running configuration, or none. It only
-// changes the cluster's peer-group with its members and its prefix list, and adds missing settings
-// of the BGP process. A conflict with the configuration of others is an error.
+// Delta returns the commands that bring a BIG-IP's running configuration, text, in line with want. They change
+// only the cluster's peer-group, its members and its prefix list, and add missing settings of the BGP process.
+// A conflict with configuration that drover does not manage is an error.
 func Delta(text string, want Peering) ([]string, error) {
 	have := parseRunning(text)
 	if err := conflicts(have, want); err != nil {
@@ -48,7 +47,7 @@ func Delta(text string, want Peering) ([]string, error) {
 	inside = append(inside, processSettings(have, want)...)
 	var filter filter
 	if unknown, _ := groupMembers(have, want); len(unknown) > 0 && have.owner(want.Group()) != want.UID {
-		want.UID = "" // the members are unknown, so do not claim the group yet
+		want.UID = "" // the group has unknown members, so do not mark it as this cluster's yet
 	} else {
 		filter = filterOf(have, want)
 	}
@@ -70,7 +69,8 @@ func Delta(text string, want Peering) ([]string, error) {
 	return out, nil
 }
 
-// conflicts returns an error for neighbors and AS numbers that others have configured differently.
+// conflicts returns an error if the BIG-IP has a different AS number, or has one of the hosts as a neighbor
+// outside the cluster's peer-group.
 func conflicts(have running, want Peering) error {
 	if have.as != 0 && have.as != uint64(want.LocalAS) {
 		return fmt.Errorf("BIG-IP %s runs BGP as AS %d, the inventory says %d", want.BigIP, have.as, want.LocalAS)
@@ -154,8 +154,8 @@ func password(have running, want Peering) []string {
 	return []string{strings.Join(append(key, want.Password.Reveal()), " ")}
 }
 
-// members returns the lines that add and remove neighbors. Removing a neighbor from the group
-// deletes it, because its AS number comes from the group. This cannot affect neighbors of others.
+// members returns the lines that add and remove neighbors. Removing a neighbor from the group deletes it,
+// because its AS number comes from the group. Neighbors outside the group are not affected.
 func members(have running, want Peering) []string {
 	wanted := map[string]bool{}
 	var add, remove []string

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Describe summarizes the lines of [Delta] for a plan: first what they remove, then what they add.
+// Describe summarizes the BIG-IP configuration commands from [Delta] for display in a plan: first what they
+// remove, then what they add.
 func Describe(lines []string) string {
 	var removed, added, parts []string
 	for _, line := range lines {
@@ -30,8 +31,9 @@ var (
 	groupMember  = regexp.MustCompile(`neighbor (\S+) peer-group \S`)
 )
 
-// EndedSessions returns which of the cluster's sessions end by the changes in a text of [Describe]: all
-// if an existing peer-group gets another password or AS number, and those of removed neighbors.
+// EndedSessions parses a summary from [Describe] and reports which BGP sessions its changes would drop. all is
+// true if an existing peer-group gets a new password or AS number. neighbors lists the addresses that are
+// removed.
 func EndedSessions(description string) (all bool, neighbors []string) {
 	if removed, _, _ := strings.Cut(description, "; "); strings.HasPrefix(removed, "to remove: ") {
 		for _, m := range groupMember.FindAllStringSubmatch(removed, -1) {

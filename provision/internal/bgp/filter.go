@@ -10,11 +10,10 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// A BIG-IP only accepts the cluster's own prefixes from its hosts. The peer-group refers to a
-// prefix list for that. ZebOS rejects all routes if the list does not exist, so the list is created
-// before the reference and deleted after it.
-//
-// The list is only entered if it rejects no existing route, so that no session has to be cleared.
+// This file manages the prefix list that makes a BIG-IP accept only the cluster's own routes from the hosts.
+// ZebOS, the BIG-IP's routing software, rejects all routes if a peer-group refers to a missing list, so the
+// list is created before the reference and deleted after it. The list is installed only if it would reject no
+// existing route, so that no session has to be reset.
 
 // span matches prefixes within a network whose length is in a range.
 type span struct {
@@ -30,8 +29,8 @@ type entry struct {
 	text   string // the line as ZebOS shows it, without the name of the list
 }
 
-// listName returns the name of the cluster's prefix list. It has a prefix, because others may already
-// have a list with the name of the group.
+// listName returns the name of the cluster's prefix list. It starts with "drover-", because an administrator
+// may already have named a list after the group.
 func (p Peering) listName() string { return "drover-" + p.Group() }
 
 // reference returns the line that applies the list to all hosts of the cluster.
@@ -134,7 +133,7 @@ func filterOf(have running, want Peering) filter {
 	name := want.listName()
 	refers := have.refers(name, want.reference())
 	if !refers && have.hasOtherFilter(want.Group()) {
-		return filter{} // others have configured a filter
+		return filter{} // keep the filter that an administrator has configured
 	}
 	whole, beside := have.allSessionsUp(want), have.foreignRoutes(want)
 	if !refers && !whole {

@@ -5,11 +5,10 @@ import (
 	"slices"
 )
 
-// ByHand returns the configuration to paste on a BIG-IP that drover cannot read. It is based on
-// what the hosts report: up are the hosts with a session, missing those without. If no host has a
-// session, the whole configuration is returned. Otherwise only the neighbors are, without the first
-// lines: entering the router ID again would end the existing sessions. Lines that the BIG-IP
-// already has do no harm.
+// ByHand returns the commands that an operator must paste on a manually managed BIG-IP. drover cannot read its
+// configuration, so the commands depend on which hosts have a BGP session with it (up) and which do not
+// (missing). If no host has one, the result is the complete configuration. Otherwise it only adds the missing
+// neighbors, because setting the router ID again would reset the existing sessions.
 func ByHand(p Peering, up, missing []string) []string {
 	switch {
 	case len(missing) == 0:

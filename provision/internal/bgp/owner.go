@@ -45,8 +45,8 @@ func (e *ForeignGroupError) Error() string {
 	return text + fmt.Sprintf("If it belongs to this cluster, enter there: router bgp %d, neighbor %s description %s %s", e.AS, e.Group, ownerMark, e.UID)
 }
 
-// checkOwner returns nil if the peer-group belongs to the cluster: its description has the cluster's UID,
-// or the cluster knows all of its neighbors. A host can only be in one cluster.
+// checkOwner returns nil if the peer-group belongs to the cluster: its description has the cluster's UID, or
+// all its neighbors are hosts of the cluster. The latter suffices because a host can be in only one cluster.
 func checkOwner(have running, want Peering) error {
 	g := want.Group()
 	owner := have.owner(g)

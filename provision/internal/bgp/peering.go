@@ -31,7 +31,7 @@ type Peering struct {
 
 // Pruning controls the removal of a BIG-IP's neighbors that are not in Peering.Neighbors.
 type Pruning struct {
-	// Known are the addresses of other hosts of the cluster, which are being removed.
+	// Known lists further addresses that belong to the cluster, such as those of hosts that are being removed.
 	Known []netip.Addr
 	// Keep means that no neighbor is removed, because the members of the cluster could not be read.
 	Keep bool
@@ -65,8 +65,8 @@ type Neighbor struct {
 	Unreachable bool
 }
 
-// New returns the peering of a BIG-IP with the hosts of the inventory. The caller adds their blocks
-// and the other members.
+// New returns the peering of a BIG-IP with the hosts of the inventory. The caller adds the hosts' pod address
+// blocks, and any cluster members that the inventory omits.
 func New(c *inventory.Cluster, b inventory.BigIP) Peering {
 	p := Peering{
 		Cluster: c.Name, BigIP: b.Name, RouterID: b.PeerAddress,
@@ -102,10 +102,10 @@ func (p Peering) Group() string {
 	return p.Cluster
 }
 
-// MaxPrefix is the number of prefixes in one session above which a BIG-IP logs a warning. It is
-// twice the number of all blocks of the cluster, so that it does not depend on the number of hosts,
-// and leaves room for individual service addresses. It does not end sessions: any user may create
-// services with externalTrafficPolicy: Local, and must not disconnect the cluster with them.
+// MaxPrefix returns the number of prefixes in one session above which a BIG-IP logs a warning. It is twice the
+// number of blocks in the pod network, and at least 1000, so that it does not depend on the number of hosts
+// and leaves room for individual service addresses. Exceeding it does not end the session: otherwise any user
+// could disconnect the cluster by creating services with externalTrafficPolicy: Local.
 func (p Peering) MaxPrefix() int {
 	return max(2<<max(0, p.BlockSize-p.PodCIDR.Bits()), 1000)
 }

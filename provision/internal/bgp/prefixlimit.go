@@ -22,8 +22,8 @@ func Crowded(want Peering, sessions []Session) []Finding {
 	return found
 }
 
-// CrowdedByHand returns the same findings for a BIG-IP that drover cannot read. hosts has the
-// sessions that each host reports.
+// CrowdedByHand is like Crowded, for a manually managed BIG-IP that drover cannot query. It uses the sessions
+// that each host reports instead, given in hosts by host name.
 func CrowdedByHand(want Peering, hosts map[string][]Session) []Finding {
 	var sessions []Session
 	for _, n := range want.Neighbors {

@@ -6,10 +6,9 @@ import (
 	"slices"
 )
 
-// Removal returns the lines that remove a cluster from a BIG-IP with this running configuration:
-// its neighbors, its peer-group and its prefix list. The BGP process stays, because others may use
-// it. It returns no lines if everything is gone, and an [ForeignGroupError] if the group may belong to
-// another cluster.
+// Removal returns the commands that remove a cluster's neighbors, peer-group and prefix list from a BIG-IP
+// whose running configuration is text. The BGP process stays, because other peers may use it. Removal returns
+// no commands if nothing is left, and a [ForeignGroupError] if the group may belong to another cluster.
 func Removal(text string, p Peering) ([]string, error) {
 	have := parseRunning(text)
 	if err := checkOwner(have, p); err != nil {
@@ -46,7 +45,7 @@ func (r running) canRemoveList(p Peering) bool {
 	return !r.listUsedByOthers(p)
 }
 
-// listUsedByOthers reports whether other neighbors than the cluster's refer to its prefix list.
+// listUsedByOthers reports whether anything outside the cluster's peer-group refers to its prefix list.
 func (r running) listUsedByOthers(p Peering) bool {
 	return slices.ContainsFunc(r.users[p.listName()], func(words []string) bool {
 		return words[0] != "neighbor" || words[1] != p.Group() && r.groupOf[words[1]] != p.Group()

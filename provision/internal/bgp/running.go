@@ -19,9 +19,8 @@ type running struct {
 	users     map[string][][]string // prefix list → the lines that refer to it
 }
 
-// parseRunning parses a configuration. Its indentation may be missing, because it gets lost in some
-// ways of copying: the BGP block ends with an unindented "!" or with a line that only exists at the
-// top level.
+// parseRunning parses the output of "show running-config". Copying the text can strip its indentation, so the
+// BGP block is taken to end at an unindented "!" or at a statement that is only valid at the top level.
 func parseRunning(text string) running {
 	r := running{groupOf: map[string]string{}, known: map[string]bool{}, lists: map[string][]entry{}, users: map[string][][]string{}}
 	in, family := false, false

@@ -25,7 +25,7 @@ type State string
 // Established is the only state in which routes are exchanged.
 const Established State = "Established"
 
-// Connect is the state of an end that waits for the answer to its connection.
+// Connect is the state in which a BGP speaker waits for its TCP connection to complete.
 const Connect State = "Connect"
 
 // Port is where BGP speakers listen.
@@ -40,7 +40,7 @@ type Route struct {
 	NextHops []netip.Addr
 }
 
-// imishError returns the error that imish printed instead of a table, if any.
+// imishError returns the error that imish, the BIG-IP's routing shell, printed instead of a table, if any.
 func imishError(text string) error {
 	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); strings.HasPrefix(line, "%") {

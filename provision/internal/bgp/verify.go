@@ -16,7 +16,7 @@ const (
 	NoSession    Kind = "no-session"    // the host is not a neighbor on the BIG-IP
 	SessionDown  Kind = "session-down"  // the session is not established
 	WrongAS      Kind = "wrong-as"      // the neighbor has another AS number
-	NoBlock      Kind = "no-block"      // the host has no address block, so its routes cannot be checked; its first pod gets it one
+	NoBlock      Kind = "no-block"      // the host has no pod address block yet, so its routes cannot be checked
 	NoRoute      Kind = "no-route"      // the route to a block or to the service network is missing
 	WrongNextHop Kind = "wrong-nexthop" // the route leads to another host, or to several
 	FewPaths     Kind = "few-paths"     // the service network has fewer next hops than possible
@@ -111,7 +111,7 @@ func (v *verifier) services() {
 	r := v.route[cidr]
 	hops := v.announcers(r)
 	switch {
-	case able == 0: // there are only masters, which do not announce it
+	case able == 0: // masters do not announce the service network, and no other host is required
 	case len(r.NextHops) == 0:
 		v.add(NoRoute, "", cidr, "there is no route to the services %s", cidr)
 	case len(hops) < min(able, maxPaths):

@@ -8,7 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// container is a container to patch. c is nil if it does not exist.
+// container is a container of the calico-node DaemonSet that is being patched. c is nil if Calico's manifest
+// lacks the container.
 type container struct {
 	p *patcher
 	c *corev1.Container
@@ -27,7 +28,7 @@ func (p *patcher) container(list []corev1.Container, name string) container {
 // variable is an environment variable of a container.
 type variable struct {
 	name, value string
-	inRelease   bool // the release sets it too; if it does not, it has probably been renamed
+	inRelease   bool // Calico's manifest must already set it; if not, it was probably renamed
 }
 
 // nodeEnv returns the variables that drover sets for every calico-node.
@@ -87,8 +88,8 @@ func (c container) mustHave(name, value string) {
 	}
 }
 
-// mustNotHave detects a manifest that was edited: calico-node exits if one of these is set in
-// addition to NO_DEFAULT_POOLS.
+// mustNotHave records an error if the container sets one of these variables, as an edited manifest might.
+// calico-node exits if they are combined with NO_DEFAULT_POOLS.
 func (c container) mustNotHave(names ...string) {
 	if c.c == nil {
 		return

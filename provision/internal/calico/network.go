@@ -20,8 +20,8 @@ type Network struct {
 	// hosts have routes to nodes, but only to pods if a BIG-IP announces them. Replies to
 	// connections from outside are never changed.
 	KeepPodAddress bool
-	// RouteReflectors are the names of the nodes with which all nodes have BGP sessions. Without
-	// any, there is a full mesh. Their Nodes need [RouteReflectorAnnotation].
+	// RouteReflectors names the nodes that act as BGP route reflectors. Their Node objects need
+	// [RouteReflectorAnnotation]. If there are none, the nodes form a full mesh.
 	RouteReflectors []string
 	Peers           []Peer
 }

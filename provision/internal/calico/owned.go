@@ -15,7 +15,7 @@ const (
 	partOf         = "calico"
 )
 
-// prefix is the prefix of names that drover chooses, to avoid conflicts with names of others.
+// prefix starts the names of the objects that drover adds, to avoid name conflicts.
 const prefix = "drover-"
 
 func ownLabels() map[string]string {

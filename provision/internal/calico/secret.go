@@ -10,10 +10,9 @@ import (
 // names of more than 80 characters.
 const SecretName = prefix + "bgp"
 
-// PasswordSecret returns the Secret with the passwords, or nil if no BIG-IP has one. It is separate
-// from [Objects], so that only the code that writes it holds the passwords, and no state of a plan
-// does. It must be applied before the objects; otherwise the sessions start without a password and
-// fail once.
+// PasswordSecret returns the Secret with the BGP passwords, or nil if no BIG-IP has one. It is separate from
+// [Objects] to keep the passwords out of plans. It must be applied before those objects; otherwise the
+// sessions start without a password and fail once.
 func PasswordSecret(n Network) (*unstructured.Unstructured, error) {
 	if err := n.check(); err != nil {
 		return nil, err

@@ -64,7 +64,7 @@ func podsPerHost(c *inventory.Cluster) []Check {
 	}
 	blocks := cmp.Or(c.Calico.MaxBlocksPerHost, maxBlocks)
 	pods, addresses := int64(most.Kubelet.MaxPods), int64(blocks)<<(32-c.Calico.BlockSize)
-	over := int64(0) // summed over all hosts, so that each further such host counts as worse
+	over := int64(0) // excess pods over all hosts, so that adding another overfull host counts as worse
 	for _, h := range c.Hosts() {
 		over += max(0, int64(h.Kubelet.MaxPods)-addresses)
 	}

@@ -7,7 +7,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// A full mesh grows with the square of its size.
+// The default numbers of hosts at which the mesh-size check warns and fails. The number of sessions in a full
+// BGP mesh grows with the square of the number of hosts.
 const (
 	meshWarn = 80
 	meshFail = 100
@@ -27,8 +28,8 @@ func meshSize(c *inventory.Cluster) []Check {
 	}.judged(grade(float64(n), warn-1, fail), `plan for calico { topology = "route_reflectors" }; drover never switches by itself`)}
 }
 
-// routeReflectors checks that the route reflectors span failure domains: without any, hosts lose their
-// routes. down are the failure domains that are assumed to be lost.
+// routeReflectors checks that the route reflectors span at least two failure domains, because hosts lose their
+// routes if all reflectors fail. down lists the failure domains that are assumed to have failed.
 func routeReflectors(c *inventory.Cluster, down []string) []Check {
 	if c.Calico.Topology != inventory.TopologyRouteReflectors {
 		return nil
@@ -42,7 +43,7 @@ func routeReflectors(c *inventory.Cluster, down []string) []Check {
 			left++
 		}
 		domain := h.FailureDomain
-		if domain == "" { // a host without a failure domain counts as its own
+		if domain == "" { // such a host is a failure domain of its own
 			domain = "host " + h.Name
 		}
 		domains[domain] = true

@@ -9,7 +9,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Check is the result of one check. Its ID is stable: scripts match on it, and waivers name it.
+// Check is the result of one capacity check. Its ID is stable: scripts match on it, and the inventory uses it
+// to waive (accept) a failure.
 type Check struct {
 	ID        string      `json:"id"`
 	Tier      int         `json:"tier"`
@@ -51,7 +52,7 @@ func Worst(checks []Check) Status {
 	return worst
 }
 
-// Problems converts the checks that did not pass.
+// Problems returns a diagnostic for each check that did not pass.
 func Problems(checks []Check) diag.Problems {
 	var ps diag.Problems
 	for _, c := range checks {
@@ -62,7 +63,7 @@ func Problems(checks []Check) diag.Problems {
 	return ps
 }
 
-// Problem converts a check that did not pass.
+// Problem returns the diagnostic for a check that did not pass.
 func (c Check) Problem() diag.Problem {
 	p := diag.Problem{
 		Code: c.ID, Host: c.Subject, At: c.At, Fix: c.Fix, Measured: c.Measured, Wanted: c.Threshold,
@@ -98,7 +99,7 @@ func figure(f float64) string {
 	return strconv.FormatFloat(f, 'f', -1, 64)
 }
 
-// grade compares n with the numbers above which it warns and fails.
+// grade returns Fail if n exceeds fail, Warn if it exceeds warn, and Pass otherwise.
 func grade[T int64 | float64](n, warn, fail T) Status {
 	switch {
 	case n > fail:
@@ -112,7 +113,8 @@ func grade[T int64 | float64](n, warn, fail T) Status {
 // fourFifths returns the warning threshold for a limit. The 80% are drover's own choice.
 func fourFifths(limit int64) int64 { return limit * 4 / 5 }
 
-// judged completes a check with its rule from the reference, its status and, unless it passes, its fix.
+// judged returns c with status s, and with the tier, source and formula of its Rule. It sets the fix unless s
+// is Pass.
 func (c Check) judged(s Status, fix string) Check {
 	rule := ruleOf(c.ID)
 	c.Status, c.Tier, c.Source = s, rule.Tier, rule.Source

@@ -3,6 +3,8 @@ package capacity
 import "slices"
 
 // Worsened returns the checks that do not pass after a change and are worse than before it.
+// A check is worse if it is new, if its status is more severe, or if its status is the same and its weight (a
+// measure of severity) has grown by more than its slack (a tolerance).
 func Worsened(before, after []Check) []Check {
 	was := map[string]Check{}
 	for _, c := range before {

@@ -66,7 +66,9 @@ func evictsAt(h inventory.Host, signal, usual string, of int64) int64 {
 
 func percent(part, of int64) float64 { return 100 * float64(part) / float64(of) }
 
-// share checks the free space or inodes of the fullest file system that the kubelet watches.
+// share checks the percentage of free space or inodes on each host, for the fullest of watchedDirs. usage
+// selects the quantity to check, and signal returns the eviction signal of watchedDirs[i] and its default
+// threshold.
 func (in Inputs) share(id string, warnAt float64, usage func(d Disk) (free, all int64), signal func(i int) (name, usual string), show func(int64) string, fix string) []Check {
 	set := in.Cluster.Capacity.Threshold(id)
 	return in.perHost(id, in.Cluster.Hosts(), func(h inventory.Host, f HostFacts) (verdict, bool) {

@@ -10,8 +10,8 @@ import (
 // calicoRequests are the requests of calico-node in Calico's release manifest.
 var calicoRequests = Amount{CPU: 250}
 
-// fixedRequests returns the requests that are tied to a host: those of its static pods, and of the
-// DaemonSets that it accepts.
+// fixedRequests returns the CPU and memory requests that cannot move to another host: those of h's static
+// pods, and of the DaemonSets that can run on h.
 func (in Inputs) fixedRequests(h inventory.Host) Amount {
 	most := map[string]Amount{} // during a rollout, a DaemonSet appears twice
 	there := false
@@ -59,8 +59,9 @@ func (n *LiveNode) taken() Amount {
 	return Amount{inventory.MilliCPU(n.Taken.CPU), inventory.Bytes(n.Taken.Memory)}
 }
 
-// node converts a host for package placement, without its resources. With live, the labels and taints are
-// those of its Node; otherwise those in the inventory.
+// node converts a host to a node for the scheduling simulation in package placement, leaving its resources
+// unset. If live is true and the host has a Node object, the labels and taints come from that object;
+// otherwise they come from the inventory.
 func (in Inputs) node(h inventory.Host, live bool) placement.Node {
 	n := placement.Node{Name: h.Name, Domain: h.FailureDomain, Labels: h.Labels}
 	if at := in.Hosts[h.Name].Node; live && at != nil {

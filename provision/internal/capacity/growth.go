@@ -23,8 +23,8 @@ type Limit struct {
 	// Never means that the limit is not reached at any size that Kubernetes is tested with.
 	Never bool `json:"never,omitempty"`
 	Over  bool `json:"over,omitempty"` // the limit is already exceeded
-	// The result of the check with one node too many; the current result if the limit is never reached or
-	// already exceeded.
+	// The result of the check with one node too many. If Over is set, it is the current result; if Never is
+	// set, the result at the largest size tried.
 	Status    Status `json:"status"`
 	Measured  string `json:"measured"`
 	Threshold string `json:"threshold"`
@@ -53,9 +53,9 @@ func bounds() []bound {
 	}
 }
 
-// Grow finds how many more nodes each limiting check allows, by running it with added nodes. They are
-// copies of the kube-node like or, if there is no such node, of the first untainted one. It returns nil if
-// there is no kube-node.
+// Grow finds how many more nodes each limiting check allows, by rerunning the check with nodes added. The
+// added nodes are copies of the worker named by the parameter like or, if no host has that name, of the first
+// untainted worker. Grow returns nil if there is no worker to copy.
 func Grow(in Inputs, like string) *Growth {
 	nodes := in.Cluster.KubeNodes
 	if _, known := in.Cluster.Host(like); !known {

@@ -12,8 +12,8 @@ const (
 	floorMemory = 1700 << 20
 )
 
-// step is the size of masters for up to a number of nodes. Sizes are decimal, because the kernel reports
-// less than 8 GiB on a machine with 8 GB.
+// step is a row of a sizing table: the CPUs and memory that each master needs for up to this many nodes.
+// Memory is given in decimal gigabytes, because the kernel reports less than 8 GiB on an 8 GiB machine.
 type step struct {
 	nodes  int
 	cpus   int

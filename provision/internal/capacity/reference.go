@@ -6,13 +6,13 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Rule documents a check. A test verifies that rules and checks agree.
+// Rule is the documentation of a capacity check. A test verifies that rules and checks agree.
 type Rule struct {
 	ID        string `json:"id"`
-	Tier      int    `json:"tier"` // 0: the inventory alone; 1: facts of hosts, and the cluster's requests; 2: probes
+	Tier      int    `json:"tier"` // input needed: 0 the inventory, 1 host facts and pod requests, 2 measurements
 	Judges    string `json:"judges"`
 	Formula   string `json:"formula"`
-	Threshold string `json:"threshold"` // unless the inventory sets another
+	Threshold string `json:"threshold"` // the default, which the inventory may override
 	Source    string `json:"source"`    // origin of the threshold
 	Example   string `json:"example"`
 	// The thresholds that the inventory may set (warn, fail), and their unit.

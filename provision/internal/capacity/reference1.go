@@ -1,5 +1,7 @@
 package capacity
 
+// tier1Rules documents the capacity checks of tier 1: those that need facts about the hosts or the running
+// pods in addition to the inventory.
 func tier1Rules() []Rule {
 	return []Rule{
 		{

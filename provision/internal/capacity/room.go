@@ -25,7 +25,7 @@ func (in Inputs) allocatable(h inventory.Host) (all, left Amount) {
 	f := in.Hosts[h.Name]
 	machine := f.CPUs > 0 && f.Memory > 0
 	model := machine && (f.Reckoned == AsWritten || f.Reckoned == AsKnown && in.Cluster.Capacity.Reserves())
-	if f.Allocatable != nil && !model { // otherwise use the computed future value
+	if f.Allocatable != nil && !model { // use the Node's reported value unless it must be recomputed
 		all = *f.Allocatable
 	} else {
 		all = Amount{inventory.MilliCPU(1000 * f.CPUs), inventory.Bytes(f.Memory)}.minus(in.kept(h, f))
@@ -114,8 +114,8 @@ func workloadFits(in Inputs, all Fits) []Check {
 	return checks
 }
 
-// domainOf returns the failure domain of a host. A host without one counts as its own, and failureDomains
-// warns about it.
+// domainOf returns the failure domain of a host. A host without one is treated as a domain of its own; the
+// failureDomains check warns about that.
 func domainOf(h inventory.Host) string {
 	if h.FailureDomain != "" {
 		return h.FailureDomain

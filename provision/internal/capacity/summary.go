@@ -22,24 +22,25 @@ type Summary struct {
 
 	Pods     int  `json:"declared_pods"`
 	Declared Room `json:"declared"` // requests of the declared workloads
-	// Allocatable is the sum over the untainted hosts with known facts, minus DaemonSets; nil below tier
-	// 1.
+	// Allocatable is the sum over the untainted hosts whose size is known, minus DaemonSet requests. It is nil
+	// if the hosts were not queried.
 	Allocatable *Room `json:"allocatable,omitempty"`
 	// Running is the sum of the requests of all pods, without DaemonSets; nil if the API was not read.
 	Running *Room `json:"running,omitempty"`
 
-	// The placement of the declared workloads and of the running pods; nil below tier 1.
+	// The simulated scheduling of the inventory's workloads and of the running pods; nil if the hosts were not
+	// queried.
 	DeclaredFit *FitSummary `json:"declared_fit,omitempty"`
 	RunningFit  *FitSummary `json:"running_fit,omitempty"`
 }
 
-// FitSummary summarizes a simulated placement.
+// FitSummary summarizes a simulation of scheduling pods onto the hosts.
 type FitSummary struct {
 	Pods   int  `json:"pods"`   // to place, without DaemonSets
-	Placed int  `json:"placed"` // how many fit in any order
-	Exact  bool `json:"exact"`  // the scheduler places no more
-	// Without are the failure domains whose loss is worst, and Left the pods that are placed after it.
-	// Tried means that all tolerated losses were simulated.
+	Placed int  `json:"placed"` // how many fit regardless of scheduling order
+	Exact  bool `json:"exact"`  // Placed is exact, not a lower bound
+	// Without lists the failure domains whose loss would be worst, and Left is the number of pods that still
+	// fit without them. Tried is true if every tolerated combination of lost domains was simulated.
 	Without []string `json:"without"`
 	Left    int      `json:"left"`
 	Tried   bool     `json:"tried"`
