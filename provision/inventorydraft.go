@@ -16,15 +16,15 @@ type Draft = draft.Draft
 
 // DraftRequest is the input of DraftInventory.
 type DraftRequest struct {
-	Cluster string        // its name
+	Cluster string        // the name of the cluster
 	Hosts   []string      // SSH destinations
 	Masters []string      // a subset of Hosts; nil selects them by name
 	SSH     inventory.SSH // empty fields come from ssh_config
 }
 
-// DraftInventory gathers facts from hosts and generates an inventory of them. It changes nothing and needs no root.
-// If any host is unreachable there is no draft, because it could miss a master or choose a network that the host
-// uses.
+// DraftInventory gathers facts from hosts and generates an inventory of them. It changes nothing and needs no
+// root access. If any host is unreachable, no draft is returned: it might omit a master, or choose a cluster
+// network that overlaps one of that host's.
 func DraftInventory(ctx context.Context, r DraftRequest, o Options) (d Draft, unreachable map[string]error, err error) {
 	s := observed.ReadOnly(&inventory.Cluster{SSH: r.SSH}, o.Options)
 	defer s.Fleet.Close()

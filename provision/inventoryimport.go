@@ -14,7 +14,7 @@ import (
 // importLimit is the timeout of an import. PuppetDB returns a thousand hosts in a second or two.
 const importLimit = 2 * time.Minute
 
-// Import is the result of turning PuppetDB's hosts into inventory rows.
+// Import is the result of turning PuppetDB's hosts into rows: the generated host entries of an inventory.
 type Import = intake.Result
 
 // ImportChange is a change to a row, and ImportNote a remark about a host.
@@ -30,7 +30,7 @@ const (
 	ImportDrop   = intake.Drop
 )
 
-// ImportSettled reports whether a note needs no action.
+// ImportSettled reports whether an ImportNote is purely informational and needs no action from the operator.
 func ImportSettled(n ImportNote) bool {
 	return n.Kind == intake.ByHand || n.Kind == intake.Ignored || n.Kind == intake.OtherRole && n.Host == ""
 }

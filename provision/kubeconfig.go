@@ -20,11 +20,10 @@ import (
 	"github.com/droverctl/drover/provision/internal/trust"
 )
 
-// Kubeconfig makes a kubeconfig for the cluster's operator: a secret, with a new
-// certificate that is good for a year. Only masters are connected to, and one that holds
-// the cluster's keys is enough. The server is the inventory's endpoint, or without one the
-// first master whose API server is ready. If no master answers, the error says which were
-// tried and why each failed.
+// Kubeconfig returns an admin kubeconfig for the operator. It is secret: it contains a new key and a client
+// certificate valid for one year. Kubeconfig connects only to masters, and needs just one that holds the CA
+// keys. The server is the inventory's API endpoint if there is one, and otherwise the first master whose API
+// server is ready. If no master answers, the error lists each attempt.
 func Kubeconfig(ctx context.Context, c *inventory.Cluster, o Options) ([]byte, error) {
 	s := observed.ReadOnly(c, o.Options)
 	defer s.Fleet.Close()
@@ -64,13 +63,13 @@ func Kubeconfig(ctx context.Context, c *inventory.Cluster, o Options) ([]byte, e
 	}.File()
 }
 
-// othersLimit is how long the other masters have to answer once one with the cluster's keys has. Healthy masters
-// answer within it, so each run picks the same server.
+// othersLimit is how long to wait for the remaining masters after one that holds the CA keys has answered.
+// Healthy masters answer within this time, so each run picks the same server.
 const othersLimit = 2 * time.Second
 
 // probeMasters probes the masters, and returns their answers and the errors of the unreachable ones.
 func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snapshot, map[string]error) {
-	known := make(chan struct{}) // the probes have nothing to wait for
+	known := make(chan struct{}) // closed at once, so that each probe starts as soon as it is connected
 	close(known)
 	probing, enough := context.WithCancel(ctx)
 	defer enough()

@@ -15,32 +15,33 @@ import (
 )
 
 type (
-	// LockBusyError means that another run holds the fleet lock.
+	// LockBusyError means that another run holds the fleet lock; see Lock.
 	LockBusyError = lock.BusyError
 	// LockLostError means that a run was stopped because it lost the lock.
 	LockLostError = lock.LostError
 	// LockNoQuorumError means that too few masters answered to acquire the lock.
 	LockNoQuorumError = lock.NoQuorumError
-	// LockEntry is a claim on the lock, as stored on a master.
+	// LockEntry is a claim: the record on a master that identifies the run holding or acquiring the lock.
 	LockEntry = lock.Entry
 )
 
 // LockRequest says how to acquire the lock.
 type LockRequest struct {
-	Reason string // the command
+	Reason string // the command that needs the lock
 	// Wait is how long to wait for another run to release the lock.
 	Wait time.Duration
 	// Waiting is called once when the wait begins. It may be nil.
 	Waiting func(*LockBusyError)
 	// Lease is how long the lock is valid without renewal. 0 means two minutes.
 	Lease time.Duration
-	// Without proceeds without the lock if too few masters are left for a quorum.
+	// Without allows the run to proceed without the lock if too few masters are left for a quorum.
 	Without bool
 	// Break lists the runs to take the lock from.
 	Break []string
 }
 
-// Lock is the fleet lock while this run holds it. Only a Lock can change hosts.
+// Lock is this run's hold on the fleet lock: a cluster-wide lease, stored on a quorum of the masters, that
+// keeps two drover runs from making changes at once. Changing a host requires a Lock.
 type Lock struct {
 	client  *Client
 	lease   *lock.Lease
@@ -55,7 +56,7 @@ type Lock struct {
 type LockBasis interface {
 	// lockMasters returns the masters that store the lock.
 	lockMasters(*Client) lock.Fleet
-	// lastHolder returns the claim of another run that was observed.
+	// lastHolder returns what the observation showed about the latest holder of the lock.
 	lastHolder(*Client) lock.Observation
 }
 
@@ -108,7 +109,8 @@ func (l *Lock) Release() {
 	l.lease.Release(ctx)
 }
 
-// Fence makes all hosts reject earlier runs. It returns the error of each host on which that failed.
+// Fence makes all hosts reject further changes from earlier holders of the lock. It returns the error of each
+// host on which that failed.
 func (l *Lock) Fence(s LockState) map[string]error {
 	l.recordStart()
 	failed := maps.Clone(s.unconnected)

@@ -10,7 +10,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/lock"
 )
 
-// LockState is the fleet lock as the masters store it.
+// LockState is the state of the fleet lock, which keeps two drover runs from changing a cluster at once. A run
+// holds the lock by storing a record, its claim, on a quorum of the masters.
 type LockState struct {
 	Cluster string
 	lock.State
@@ -28,7 +29,8 @@ func (c *Client) ReadLock(ctx context.Context) LockState {
 	return s
 }
 
-// ConnectAll connects to all hosts, so that Lock.Fence reaches them. It returns s with the failures noted.
+// ConnectAll connects to all hosts, so that Lock.Fence reaches them. It returns s with the connection errors
+// added.
 func (c *Client) ConnectAll(ctx context.Context, s LockState) LockState {
 	s.unconnected = c.fleet.ConnectAll(ctx, c.cluster.Hosts(), nil, nil)
 	return s
@@ -42,15 +44,15 @@ func (c *Client) RequireMaster(s LockState) error {
 	return nil
 }
 
-// Claimed reports whether any claim is valid, even one on too few masters.
+// Claimed reports whether any run has a valid claim, even if on too few masters to hold the lock.
 func (s LockState) Claimed() bool { return len(s.Runs) > 0 }
 
 func (s LockState) lockMasters(c *Client) lock.Fleet { return c.lockMasters(s.unconnected, nil) }
 
 func (s LockState) lastHolder(*Client) lock.Observation { return s.Observation() }
 
-// lockMasters returns the inventory's masters that are connected and not left out. causes explains missing masters
-// that leftOut does not.
+// lockMasters returns the inventory's masters that are connected and have no error in leftOut. For each other
+// master it records the reason, from leftOut or else from causes.
 func (c *Client) lockMasters(leftOut, causes map[string]error) (f lock.Fleet) {
 	for _, m := range c.cluster.KubeMasters {
 		f.Declared = append(f.Declared, m.Name)
@@ -70,11 +72,12 @@ func (c *Client) Contended(ctx context.Context, p *Plan) bool {
 	return now.Held || now.Entry.Epoch > then.Epoch || then.Held && now.Entry.Released
 }
 
-// lockMasters also counts the cluster's actual masters, whatever the inventory lists.
+// lockMasters returns the masters that store the lock, taking into account the cluster's actual masters as
+// well as those in the inventory.
 func (p *Plan) lockMasters(c *Client) lock.Fleet {
 	f := c.lockMasters(p.Unreachable, p.found.State.Unreachable)
 	f.Actual = p.found.State.Masters
-	for _, n := range p.proposal.Leaving { // a master votes until it is removed
+	for _, n := range p.proposal.Leaving { // a master counts toward the lock's quorum until it is removed
 		if n.Master && !n.Named && n.Reached {
 			f.Masters = append(f.Masters, c.fleet.Claims(n.Name))
 		}

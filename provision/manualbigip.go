@@ -13,8 +13,9 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// manualBigIPs returns the commands to enter on manually configured BIG-IPs. Hosts outside the scope are assumed to
-// have their sessions, so that no command is suggested that would reset one.
+// manualBigIPs returns the commands that the operator must enter on manually configured BIG-IPs. Hosts that
+// this run does not target are assumed to have established BGP sessions, so that no suggested command resets
+// one.
 func manualBigIPs(found assess.Result, p plan.Plan, run []report.Outcome) []plan.ByHand {
 	if len(found.Scope.Targets) == 0 {
 		return nil
@@ -37,7 +38,8 @@ func manualBigIPs(found assess.Result, p plan.Plan, run []report.Outcome) []plan
 	return all
 }
 
-// RenderBGP returns a BIG-IP's side of the peering as ZebOS configuration.
+// RenderBGP returns a BIG-IP's side of the BGP peering as configuration for ZebOS, the BIG-IP's routing suite.
+// The session password is included only if reveal is set.
 func RenderBGP(c *inventory.Cluster, bigip string, reveal bool) ([]string, error) {
 	var names []string
 	for _, b := range c.BigIPs {

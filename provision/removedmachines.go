@@ -13,7 +13,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// machinesToRemove returns the machines that leave the cluster, for the history.
+// machinesToRemove returns the machines that leave the cluster, for the run history that is stored on the
+// masters.
 func (p *Plan) machinesToRemove() (all []history.Machine) {
 	for _, n := range p.proposal.Leaving {
 		if n.Former == nil { // a replaced host stays in the inventory
@@ -37,7 +38,7 @@ func alreadyReset(p plan.Plan) (names []string) {
 // history records them, so that drover can warn when another machine gets the same name.
 func (p *Plan) removedWithoutReset() (all []history.Machine) {
 	for _, n := range p.proposal.Leaving {
-		if !n.Reached && !n.Ended { // an earlier run has recorded those that it removed
+		if !n.Reached && !n.Ended { // if Ended, an earlier run has already recorded the machine
 			all = append(all, history.Machine{Name: n.Name, ID: p.found.State.MachineID(n.Name)})
 		}
 	}
@@ -59,7 +60,8 @@ func (p *Plan) removedMachines(r report.Report, resetHosts []string) []history.M
 	return all
 }
 
-// hostWasReset deletes the lock's files from a host that was reset. On a master that holds the lock, Release does it.
+// hostWasReset deletes the files of drover's cluster lock from a host that was reset. If the host is a master
+// on which this run holds the lock, the deletion is left to Lock.Release.
 func (c *Client) hostWasReset(ctx context.Context, name string) error {
 	l := c.lock
 	if l == nil {

@@ -25,7 +25,8 @@ func rollBack(ctx context.Context, p *Plan, r report.Report) []string {
 		untouched[o.Change.ID] = o.Kind == report.Skipped || o.Kind == report.Left
 	}
 	left := slices.DeleteFunc(slices.Clone(p.proposal.Goals), func(l removal.Leaving) bool { return done[l.Done] })
-	// This also runs after a stop. Without the lock it can still read the nodes.
+	// Roll back even if the run was canceled. If the cluster lock was lost, the nodes' state can still be
+	// read.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
 	var states []string

@@ -17,9 +17,9 @@ type Snapshot struct {
 	Away map[string]error `json:"-"`
 }
 
-// Snapshot takes an etcd snapshot on a master, and copies it to the local file to unless that is "". It needs the lock
-// because the master keeps the snapshot. It is not an operation: it must work in any state of the hosts and the
-// cluster, and needs only one master's etcd.
+// Snapshot takes an etcd snapshot on a master. If the path "to" is not empty, it also downloads the snapshot
+// there. It needs the cluster lock because it stores a file on the master. It bypasses planning (package
+// operation), so that it works in any state of the hosts as long as one master's etcd is usable.
 func (l *Lock) Snapshot(s LockState, to string) (Snapshot, error) {
 	l.recordStart()
 	out, err := l.takeSnapshot(l.Context(), s.unconnected, to)

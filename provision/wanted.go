@@ -17,12 +17,13 @@ import (
 	"github.com/droverctl/drover/provision/internal/versions"
 )
 
-// rendering renders the wanted resources for one observation. They are needed before the probes, to know which paths
-// to read, and again afterwards. The first result is reused if the probes found nothing that changes it.
+// rendering builds the desired resources from the inventory for one plan. They are needed twice: before the
+// hosts are probed (their state is read over SSH), to know which paths to read, and afterwards, for the plan
+// itself. The first result is reused if the probes found nothing that changes it.
 type rendering struct {
 	assess.Result // before the probes, only Cluster and Scope are set and State is empty
 	client        *Client
-	bundle        *trust.Bundle // new keys, which the observation replaces with the cluster's if there is one
+	bundle        *trust.Bundle // new CAs and keys; replaced by the cluster's own if it exists
 	rendered      desired.Renderings
 	wanted        resource.Set // the first result
 	err           error        // why wanted lacks releases and API objects
@@ -39,7 +40,7 @@ func (w *rendering) beforeProbes(ctx context.Context) resource.Set {
 		return resource.Set{}
 	}
 	if w.wanted, w.err = w.assumed(ctx); w.err != nil {
-		w.wanted = w.assumedOfHosts() // the cluster may run other versions, whose releases are all locked
+		w.wanted = w.assumedOfHosts() // not fatal yet: afterProbes retries if the cluster runs other versions
 	}
 	return w.wanted
 }
@@ -82,7 +83,8 @@ func (w *rendering) assumedOfHosts() resource.Set {
 	return resource.Set{}.With(rs...)
 }
 
-// renderer returns a renderer for the targets and the cluster. away is nil before the probes.
+// renderer returns a renderer for the hosts that may change and for the cluster-wide resources. away holds the
+// unreachable hosts, and is nil before the probes.
 func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desired.Renderer, err error) {
 	r.Inputs = w.inputs(away)
 	if w.Scope.Partial(w.Cluster) {
@@ -103,8 +105,9 @@ func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desi
 	return r, err
 }
 
-// isAsAssumed reports whether the first rendering is still valid. It never is for an upgrade, whose units need their
-// rollback even if an interrupted run has already switched every program.
+// isAsAssumed reports whether the first rendering is still valid. It is always false for an upgrade, whose
+// systemd units must be rendered with rollback enabled even if an interrupted run has already switched every
+// program.
 func (w *rendering) isAsAssumed() bool {
 	return !w.Scope.Upgrades && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Nobody() &&
 		!w.Scope.Partial(w.Cluster) && !w.Cluster.Capacity.Reserves() && !versions.Mixed(w.Cluster, w.State.Probes)
@@ -137,7 +140,8 @@ func (w *rendering) installed(name, program string) (version, digest string) {
 	return "", ""
 }
 
-// artifacts returns the locked digests, and Calico's manifest, which is the only release needed for rendering.
+// artifacts returns the lock file, which pins the digest of each release, and Calico's manifest, which is the
+// only download needed for rendering.
 func (w *rendering) artifacts(ctx context.Context) (artifact.Lock, []byte, error) {
 	lock, err := artifact.ReadLock(w.Cluster.Artifacts.Lock)
 	if err != nil {
@@ -173,7 +177,7 @@ func (w *rendering) installs() []artifact.Release {
 		}
 		return !slices.ContainsFunc(hosts, func(h inventory.Host) bool {
 			has, digest := w.installed(h.Name, r.Component)
-			return w.Unreachable[h.Name] == nil && (has == "" || digest == "") // else it keeps what it has
+			return w.Unreachable[h.Name] == nil && (has == "" || digest == "") // otherwise nothing is installed there
 		})
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Short is a list on one line: "a, b, c and 4 more" where most is 3.
+// Short formats a list on one line, abbreviated as by First. With most = 3: "a, b, c and 4 more".
 func Short(items []string, most int) string {
 	first := First(items, most)
 	if len(first) == len(items) {
@@ -16,8 +16,8 @@ func Short(items []string, most int) string {
 	return strings.Join(first[:most], ", ") + " " + first[most]
 }
 
-// First are the first items of a list, then "and 4 more". A single one that is over is named
-// instead of counted: that takes no more room.
+// First truncates a list to the length most and appends an entry such as "and 4 more". A list that is only one
+// item too long is returned whole, because the extra entry would take as much room.
 func First(items []string, most int) []string {
 	more := len(items) - most
 	if more <= 1 {

@@ -32,7 +32,7 @@ type DrainOptions = removal.Drain
 // IfStuck says what happens to a node that could not be drained.
 type IfStuck = removal.IfStuck
 
-// It stays cordoned, or becomes schedulable again.
+// A node that could not be drained either stays cordoned or is made schedulable again.
 const (
 	LeftCordoned    = removal.LeftCordoned
 	LeftSchedulable = removal.LeftSchedulable
@@ -44,7 +44,7 @@ type Input struct {
 	Observed *observed.State
 	// Unreachable are the hosts that could not be reached, and why.
 	Unreachable map[string]error
-	// Desired renders what the inventory asks of the targets.
+	// Desired renders the desired resources of the hosts that the operation may change.
 	Desired desired.Renderer
 	// Removal has the connections and the clock that the steps of a removal use when they run.
 	Removal removal.Inputs
@@ -58,7 +58,7 @@ type Proposal struct {
 	Problems diag.Problems
 	// Warnings are what the operator should know.
 	Warnings []string
-	// Unreachable are the hosts that are left out, and why; nil is those of the input.
+	// Unreachable holds the error of each host that is skipped. If it is nil, Input.Unreachable applies.
 	Unreachable map[string]error
 	// Leaving are the machines that leave the cluster.
 	Leaving []removal.Node
@@ -71,9 +71,10 @@ type Proposal struct {
 // Add adds resources.
 func (p *Proposal) Add(rs ...resource.Resource) { p.Wanted = p.Wanted.With(rs...) }
 
-// After adds dependencies between resources. earlier maps the ID of a resource to those that it waits for.
-// Files that are changed as part of a waiting unit's restart wait too: otherwise they would take the
-// unit's serial slot and block the units that it waits for. The caller must not create a cycle.
+// After adds dependencies between resources. earlier maps the ID of a resource to those that it must wait for.
+// A systemd unit's dependencies also apply to the files that are written as part of its restart. Otherwise
+// writing them would occupy the unit's one-at-a-time group (plan.Item.Serial) and block the very units that it
+// waits for. The caller must not create a cycle.
 func (p *Proposal) After(earlier map[plan.ID][]plan.ID) {
 	readers := map[plan.ID]int{}
 	for _, item := range p.Wanted.Items {

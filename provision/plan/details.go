@@ -5,6 +5,6 @@ type Details struct {
 	// Diff has the changed lines of a file. Each begins with "- " (removed), "+ " (added) or two spaces
 	// (context). Possible secrets are masked and control characters escaped.
 	Diff []string `json:"diff,omitempty"`
-	// Interrupts says what clients, sessions or pods will notice: "all BGP sessions of f5-a".
+	// Interrupts describes what the change disrupts, such as "all BGP sessions of f5-a".
 	Interrupts string `json:"interrupts,omitempty"`
 }

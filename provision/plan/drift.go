@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// participles are the actions as they complete "was to be".
+// participles maps each action to its past participle, for messages such as "was to be created".
 var participles = map[Action]string{Create: "created", Update: "updated", Restart: "restarted", Delete: "deleted", Look: "checked"}
 
-// Drift describes how the current plan differs from a saved one. It returns nothing if both do the same.
-// Reasons, details, and resources that neither plan changes are not compared.
+// Drift describes how the current plan differs from a saved one. It returns nil if both make the same changes.
+// It ignores the Reason and Details fields, and resources that neither plan changes.
 func Drift(saved, now Plan) ([]string, error) {
 	now, err := asSaved(now)
 	if err != nil {
@@ -76,7 +76,7 @@ func changeDrift(was, is Change) []string {
 	if was.Content != is.Content {
 		words = append(words, "is wanted with another content")
 	}
-	// The state of an unmet condition changes by itself.
+	// A condition is only waited for, and its observed state varies over time, so that is not drift.
 	if !is.Condition && !was.Before.Equal(is.Before) {
 		words = append(words, "was changed meanwhile: "+stateDrift(was.Before, is.Before))
 	}

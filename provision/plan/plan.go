@@ -53,13 +53,13 @@ func (s State) Equal(o State) bool { return (s == nil) == (o == nil) && maps.Equ
 // Item is the wanted state of a resource, with its dependencies.
 type Item struct {
 	ID ID `json:"id"`
-	// Needs must be as wanted before this is touched.
+	// Needs are the resources that must reach their wanted state before this one is changed.
 	Needs []ID `json:"needs,omitempty"`
 	// Triggers are resources that this one reads when it starts: a change of one restarts it. They also count
 	// as Needs.
 	Triggers []ID `json:"triggers,omitempty"`
-	// Reflects are resources that this one describes: a change of one updates it, even if Want stays the same.
-	// A condition is waited for again. They also count as Needs.
+	// Reflects are resources from which this one is derived: a change to any of them updates this one, even if
+	// Want is unchanged. If this item is a Condition, it is waited for again. They also count as Needs.
 	Reflects []ID `json:"tells,omitempty"`
 	// Serial names a group of items that are updated or restarted one at a time, each healthy before the next
 	// begins. Items that are out of service do not wait for their turn.
@@ -76,7 +76,7 @@ type Item struct {
 	At *diag.Range `json:"at,omitempty"`
 }
 
-// Action is what is done to an item. Reasons explain an action, never decide it.
+// Action is what is done to an item. Change.Reason only explains it to the user.
 type Action string
 
 // The actions.
@@ -99,10 +99,10 @@ type Change struct {
 	Details *Details `json:"details,omitempty"`
 }
 
-// SchemaVersion is that of a plan's JSON form.
+// SchemaVersion is the version of a plan's JSON format.
 const SchemaVersion = 1
 
-// Plan is every item, in an order in which each comes after what it needs.
+// Plan lists the change for every item, sorted so that dependencies come first.
 type Plan struct {
 	SchemaVersion int    `json:"schema_version"`
 	Cluster       string `json:"cluster"`
@@ -128,7 +128,7 @@ type ByHand struct {
 	WaitSeconds int64 `json:"wait_seconds"`
 }
 
-// Pending are the changes that do something.
+// Pending returns the changes whose action is not NoOp.
 func (p Plan) Pending() []Change {
 	var out []Change
 	for _, c := range p.Changes {
@@ -139,9 +139,8 @@ func (p Plan) Pending() []Change {
 	return out
 }
 
-// Diff compares what is wanted with what was seen. Every item must have been
-// observed. Errors are mistakes of the caller: doubled items, needs that do not
-// exist, circles.
+// Diff compares the wanted items with their observed states. An error indicates a bug in the caller: an item
+// that was not observed, a duplicate item, an unknown dependency, or a dependency cycle.
 func Diff(cluster string, want []Item, have map[ID]State) (Plan, error) {
 	sorted, err := order(want)
 	if err != nil {
@@ -191,7 +190,7 @@ func compare(item Item, before State, changed map[ID]bool) Change {
 	return c
 }
 
-// first is the first of them that is changed.
+// first returns the first of the given IDs that is marked as changed.
 func first(of []ID, changed map[ID]bool) (ID, bool) {
 	for _, id := range of {
 		if changed[id] {

@@ -17,8 +17,9 @@ func differences(want, have State) string {
 	return Printable(strings.ReplaceAll(strings.Join(parts, "; "), "\n", " ")) // a value may be an error of several lines
 }
 
-// difference describes one value. Two digests mean nothing to a reader and are left out. So is a wanted
-// value that only means "no problem": the current value then describes the problem.
+// difference describes how the value of one key differs. Digests are omitted, because they mean nothing to a
+// reader. A wanted value that only means "no problem", such as "intact", is omitted too: the current value
+// then describes the problem.
 func difference(key string, have, want State) string {
 	switch h, w := have[key], want[key]; {
 	case h == "":
@@ -28,7 +29,7 @@ func difference(key string, have, want State) string {
 		return key + " differs"
 	case w == "yes" && h != "no":
 		return h
-	case key == "active": // of a unit
+	case key == "active": // a systemd unit's state, which is clear without the key
 		return transition(key, have, want)
 	case w == "as wanted", w == "intact", w == "there":
 		return key + ": " + h

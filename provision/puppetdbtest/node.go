@@ -74,7 +74,7 @@ func (n Node) status() map[string]any {
 
 func (n Node) active() bool { return n.Deactivated.IsZero() && n.Expired.IsZero() }
 
-// stamp is a time as PuppetDB writes it.
+// stamp formats a time as PuppetDB does. The zero time becomes JSON null.
 func stamp(t time.Time) any {
 	if t.IsZero() {
 		return nil

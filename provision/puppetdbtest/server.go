@@ -22,7 +22,7 @@ import (
 	"time"
 )
 
-// Server is a PuppetDB.
+// Server is a fake PuppetDB for tests.
 type Server struct {
 	URL string
 	// The files of an accepted client certificate, its key and the CA; empty without TLS.

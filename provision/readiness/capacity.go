@@ -11,13 +11,13 @@ import (
 // CapacityCheck is the result of one capacity check.
 type CapacityCheck = capacity.Check
 
-// CapacityWaived is the reason and expiry date of a waiver.
+// CapacityWaived is the reason and expiry date of a waiver: an inventory entry that accepts a check's failure.
 type CapacityWaived = capacity.Waived
 
 // CapacityStatus is the outcome of a check, or of all of them.
 type CapacityStatus = capacity.Status
 
-// FAIL prevents creating or changing a cluster. WARN does not.
+// The outcomes of a check. CapacityFail prevents creating or changing a cluster; CapacityWarn does not.
 const (
 	CapacityPass = capacity.Pass
 	CapacityWarn = capacity.Warn

@@ -14,8 +14,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// capacity checks the cluster as it will be after the plan. It returns failures, warnings that the plan makes worse,
-// problems with waivers, and what could not be observed.
+// capacity runs the capacity checks on the cluster as it will be after the plan. It returns failed checks,
+// warnings that the plan makes worse, problems with the inventory's waivers, and warnings about missing data.
 func (k *planChecker) capacity(ctx context.Context, p plan.Plan) (diag.Problems, error) {
 	if !k.Scope.Changes() || len(p.Pending()) == 0 {
 		return nil, nil
@@ -83,7 +83,8 @@ func (k *planChecker) capacityOf(ctx context.Context, p plan.Plan, surveyed map[
 	return k.gate(g, surveyed, &load)
 }
 
-// gate compares the checks before and after the run. load is nil if the running pods are unknown.
+// gate decides whether capacity permits the run, by comparing the check results before and after it. A failure
+// stops the run only if the run makes it worse. load is nil if the running pods are unknown.
 func (k *planChecker) gate(g transition, surveyed map[string]Facts, load *kube.Load) diag.Problems {
 	in := k.capacityInputs(g.after, surveyed)
 	exists := k.State.Phase == identity.Existing
@@ -129,7 +130,8 @@ func (k *planChecker) gate(g transition, surveyed map[string]Facts, load *kube.L
 	return out
 }
 
-// withReservations returns a copy of hosts in which the named ones compute their reservations as by says.
+// withReservations returns a copy of hosts in which the named hosts use the given method to compute their
+// kubelet's resource reservations.
 func withReservations(hosts map[string]capacity.HostFacts, names []string, by capacity.Reckoning) map[string]capacity.HostFacts {
 	hosts = maps.Clone(hosts)
 	for _, name := range names {
@@ -158,7 +160,8 @@ func (k *planChecker) tolerates(c CapacityCheck, g transition) bool {
 	return k.addsOnly(g) && slices.Contains(roomChecks, c.ID) || ofHost && !slices.Contains(g.joining, c.Subject)
 }
 
-// capacityInputs returns the hosts' facts from the survey, or else from the probes.
+// capacityInputs returns the input of the capacity checks. It uses a host's full survey if there is one, and
+// otherwise the CPU count and memory that were probed during planning.
 func (k *planChecker) capacityInputs(c *inventory.Cluster, surveyed map[string]Facts) capacity.Inputs {
 	in := capacity.Inputs{Cluster: c, Hosts: map[string]capacity.HostFacts{}}
 	for _, h := range k.Cluster.Hosts() {

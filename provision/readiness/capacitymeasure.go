@@ -15,8 +15,9 @@ import (
 // fsyncWrites is the number of writes in a disk measurement.
 const fsyncWrites = 200
 
-// measure measures the surveyed hosts and returns warnings about failures. Nodes run in parallel. Masters run one at
-// a time, because they may share a hypervisor.
+// measure measures CPU steal time on the surveyed hosts, and on masters also fsync latency and round-trip
+// times. live allows measuring a disk that etcd is using. Failures are returned as warnings. Workers are
+// measured in parallel, but masters one at a time, because they may share a hypervisor.
 func (s surveyor) measure(ctx context.Context, v Survey, live bool) (map[string]capacity.Measured, []string) {
 	out := map[string]capacity.Measured{}
 	var warnings []string

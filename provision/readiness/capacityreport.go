@@ -27,7 +27,7 @@ type (
 	CapacityRoom      = capacity.Room
 )
 
-// CapacityReport is the result of the capacity checks up to a tier.
+// CapacityReport is the result of the capacity checks up to a tier (a level of depth; see CapacityTask.Tier).
 type CapacityReport struct {
 	Cluster *inventory.Cluster // with the what-if assumptions applied
 	Tier    int
@@ -46,7 +46,7 @@ type CapacityReport struct {
 // CapacityFit summarizes which pods can be scheduled.
 type CapacityFit = capacity.FitSummary
 
-// CapacityWorkloadFit is the same for one workload.
+// CapacityWorkloadFit summarizes how many pods of one workload can be scheduled.
 type CapacityWorkloadFit = capacity.WorkloadFit
 
 // CapacityGrowth is how many nodes can be added until something runs out.
@@ -146,7 +146,7 @@ func (s surveyor) loadOf(ctx context.Context, facts []Facts) (*kube.Load, error)
 	return nil, last
 }
 
-// addLoad adds the addLoad pods and the Nodes' resources to in.
+// addLoad adds the running pods and the Nodes' resources to in.
 func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 	in.Running = amount(load.Asked())
 	placed, rules := load.Placed(), load.Rules()

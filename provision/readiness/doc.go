@@ -1,3 +1,4 @@
-// Package readiness checks whether hosts can carry a cluster: the preflight, capacity, and conflicts with Puppet.
-// It runs these checks on a whole inventory, and on the hosts that a plan would change.
+// Package readiness checks whether hosts are fit to run a cluster. It runs the preflight checks, the capacity
+// checks and the check for conflicts with Puppet, either on a whole inventory or on the hosts that a plan
+// would change.
 package readiness

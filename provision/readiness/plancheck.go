@@ -17,14 +17,15 @@ import (
 
 // PlanCheck checks a plan before anything is changed.
 type PlanCheck struct {
-	// Name is the command that runs the check on the whole cluster, and the inventory block with its waivers. It is
-	// empty if there is neither.
+	// Name, such as "preflight", names both the drover command that runs the check on the whole cluster and
+	// the inventory block in which its problems can be waived. It is empty if there is neither.
 	Name string
 	// Run finds all problems. Preview finds those that need no further survey of the hosts.
 	Run, Preview func(context.Context, plan.Plan) (diag.Problems, error)
 }
 
-// PlanChecks returns the capacity check and the preflight for a plan that was made from found and wanted.
+// PlanChecks returns the capacity and preflight checks for a plan. found is the observed state, and wanted the
+// desired resources, from which the plan was made.
 func PlanChecks(source observed.Source, found assess.Result, wanted resource.Set) []PlanCheck {
 	k := &planChecker{Result: found, hosts: surveyor{source}, wanted: wanted}
 	return []PlanCheck{{"capacity", k.capacity, k.previewCapacity}, {"preflight", k.preflight, k.puppetManaged}}
@@ -44,7 +45,7 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 	if err != nil {
 		return nil, err
 	}
-	if len(seen) > 0 && k.State.CAHolder != "" { // Apply will read the keys from it
+	if len(seen) > 0 && k.State.CAHolder != "" { // Apply will read the CA keys from this master
 		if _, err := k.hosts.Fleet.SecretsReader(ctx, k.State.CAHolder); err != nil {
 			return nil, err
 		}
@@ -74,7 +75,7 @@ func (k *planChecker) surveyTouched(ctx context.Context, p plan.Plan) (map[strin
 		return k.surveyed, nil
 	}
 	seen, failed := SurveyHosts(ctx, k.hosts.Source, slices.Sorted(maps.Keys(k.touched(p))))
-	if len(failed) > 0 { // they answered the probes a moment ago
+	if len(failed) > 0 { // unexpected: these hosts were reachable during planning
 		return nil, errors.Join(slices.Collect(maps.Values(failed))...)
 	}
 	k.surveyed = seen
@@ -108,7 +109,8 @@ func (k *planChecker) authorities() map[string][]pki.Description {
 	return held
 }
 
-// touched returns the hosts that a plan changes. Waiting is no change, and hosts that are removed need no checks.
+// touched returns the hosts that a plan changes. It ignores steps that only wait, and hosts that are being
+// removed.
 func (k *planChecker) touched(p plan.Plan) map[string]bool {
 	touched := map[string]bool{}
 	for _, c := range p.Pending() {

@@ -61,8 +61,9 @@ func Preflight(ctx context.Context, c *inventory.Cluster, o fleet.Options) (Surv
 	return v, preflight.Check(in), err
 }
 
-// capacityOfNew returns the tier 1 checks that new hosts do not pass, and the cluster-wide ones if all hosts are new.
-// apply reports the same before it asks.
+// capacityOfNew runs the capacity checks that use host facts (tier 1). It returns those that do not pass for
+// hosts that have yet to join, and the cluster-wide ones if all hosts are new. `drover apply` reports the same
+// checks before it asks for confirmation.
 func capacityOfNew(v Survey) []CapacityCheck {
 	in := capacity.Inputs{Cluster: v.Cluster, Hosts: map[string]capacity.HostFacts{}}
 	members := map[string]bool{}
@@ -81,7 +82,8 @@ func capacityOfNew(v Survey) []CapacityCheck {
 	})
 }
 
-// mayHavePassword returns the BIG-IPs whose sessions may use a password that only an existing cluster knows.
+// mayHavePassword returns the BIG-IPs whose BGP sessions may use a password that is stored in an existing
+// cluster but not in the inventory.
 func mayHavePassword(c *inventory.Cluster, seen []Facts) []string {
 	if !slices.ContainsFunc(seen, func(f Facts) bool { return f.Drover.Member }) {
 		return nil

@@ -16,7 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// puppetManaged finds what a plan would write although Puppet manages it.
+// puppetManaged reports the Puppet-managed resources that a plan would change.
 func (k *planChecker) puppetManaged(ctx context.Context, p plan.Plan) (diag.Problems, error) {
 	touched, programs := k.touched(p), map[string]string{}
 	for name := range touched {
@@ -30,8 +30,9 @@ func (k *planChecker) puppetManaged(ctx context.Context, p plan.Plan) (diag.Prob
 	return unwaived(preflight.CheckPuppet(in)), context.Cause(ctx)
 }
 
-// managed compares each host's Puppet catalog with drover's claims. programs has the path of each host's agent. Hosts
-// without one are skipped.
+// managed compares each host's Puppet catalog with drover's claims: the files, units, packages and sysctls
+// that drover would change there. programs has the path of each host's Puppet agent. Hosts without one are
+// skipped.
 func (s surveyor) managed(ctx context.Context, programs map[string]string, claims map[string]catalog.Claims) map[string]preflight.Puppet {
 	out := map[string]preflight.Puppet{}
 	var mu sync.Mutex
@@ -65,7 +66,7 @@ func (k *planChecker) writes(p plan.Plan) map[string]catalog.Claims {
 	return out
 }
 
-// claim adds what a change writes.
+// claim returns the given claims extended by what change c of resource r modifies.
 func claim(to catalog.Claims, r resource.Resource, c plan.Change) catalog.Claims {
 	switch r := r.(type) {
 	case resource.File:

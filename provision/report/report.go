@@ -20,7 +20,7 @@ const (
 	Cut     Kind = "cut"     // in progress when the run was stopped; its result is unknown
 )
 
-// The events of a whole host. Text names the activity; "look" is the probe.
+// The events of an activity on a host. Text names the activity; "look" stands for reading the host's state.
 const (
 	HostStarted Kind = "host-started"
 	HostDone    Kind = "host-done"
@@ -62,7 +62,7 @@ type Sink interface{ Event(Event) }
 // Command records a finished command on a host. It contains no secrets: of stdin, only the size is kept.
 type Command struct {
 	Host           string
-	Text           string // as errors show it
+	Text           string // the command, formatted as in error messages
 	Start          time.Time
 	Took           time.Duration
 	Exit           int
@@ -91,7 +91,7 @@ type Report struct {
 	Stopped error
 }
 
-// Failed are the outcomes that are not Done.
+// Failed returns the outcomes that are not Done.
 func (r Report) Failed() []Outcome {
 	var out []Outcome
 	for _, o := range r.Outcomes {

@@ -36,8 +36,8 @@ type BigIPStatus struct {
 	Findings []BGPFinding     `json:"findings"`
 }
 
-// BGPSession is a session between a host and a BIG-IP. An end that could not be read is nil. Why is the reason for
-// the host's end.
+// BGPSession is a session between a host and a BIG-IP. An end that could not be read is nil. Why explains a
+// nil AtHost.
 type BGPSession struct {
 	Host    string  `json:"host"`
 	AtHost  *BGPEnd `json:"at_host,omitempty"`
@@ -130,10 +130,10 @@ func (o *Observation) BGP(ctx context.Context) BGPStatus {
 
 const hostUnreachable = "the host is unreachable"
 
-// birdAnswer is the answer of one host's BIRD.
+// birdAnswer holds the sessions reported by a host's BIRD, Calico's BGP daemon.
 type birdAnswer struct {
 	sessions []bgp.Session
-	why      string // why there is none
+	why      string // why the query failed
 }
 
 // queryBIRDs queries BIRD on all reachable hosts in parallel.

@@ -29,7 +29,8 @@ type Observation struct {
 	assess.Result
 	// Source reads details that the probes do not include.
 	Source observed.Source
-	// Wanted is what the inventory asks for, and Compare returns the differences from it.
+	// Wanted holds the resources that the inventory describes. Compare returns how the cluster differs from
+	// them.
 	Wanted  resource.Set
 	Compare func(context.Context) (plan.Plan, error)
 }
@@ -232,8 +233,8 @@ func (o *Observation) etcdStatus(ctx context.Context) EtcdStatus {
 	return out
 }
 
-// connectAnyAPIServer returns an open client of an existing cluster even if its API did not answer, because etcd
-// still may.
+// connectAnyAPIServer returns an open client for an existing cluster even if its API did not answer, because
+// etcd may still be reachable.
 func (o *Observation) connectAnyAPIServer() (access *cluster.Client, done func()) {
 	if o.State.Phase != identity.Existing || o.State.Access.Exists() {
 		return o.State.Access, func() {}

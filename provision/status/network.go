@@ -74,7 +74,8 @@ func (o *Observation) unreachedAPIs(ctx context.Context) map[string][]string {
 		if err != nil || outcome == preflight.Connected {
 			return err
 		}
-		// A hanging sshd looks like a blocked port. A working one reports a closed local port at once.
+		// A hanging sshd looks like a blocked port. To rule that out, dial a closed local port, which a
+		// working sshd reports as refused at once.
 		outcome, err = reach.Ask(ctx, o.Source.Fleet.Reader(name), closedPort)
 		fails[i] = err == nil && outcome == preflight.Refused
 		return err
@@ -125,9 +126,9 @@ func (s Status) unreachedProblems() []string {
 	return append(out, s.rules...)
 }
 
-// waitsForPeer reports whether a host's BIRD has a session that is down. The readiness probe of calico-node
-// can fail because of that, but not because of a session that BIRD does not list: then calico-node has not
-// configured it.
+// waitsForPeer reports whether a host's BIRD (Calico's BGP daemon) has a session that is down, which can fail
+// the readiness probe of calico-node. A session that BIRD does not list is ignored: calico-node has not
+// configured it, so the peer is not at fault.
 func (b BGPStatus) waitsForPeer(host string) bool {
 	for _, f5 := range b.BigIPs {
 		for _, s := range f5.Sessions {

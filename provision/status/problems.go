@@ -21,7 +21,7 @@ func (h HostStatus) isBare() bool {
 	return len(h.Components) > 0
 }
 
-// isNew reports whether the host's kubelet was never started, which explains all else that it lacks.
+// isNew reports whether the host's kubelet was never started. Missing components are expected on such a host.
 func (h HostStatus) isNew() bool { return slices.Contains(h.unstarted(), manifests.KubeletUnit) }
 
 func (s Status) newHosts() map[string]bool {
@@ -138,7 +138,7 @@ func (s Status) findProblems() []string {
 			add("%s", ca.Why)
 		}
 	}
-	if !s.Etcd.OK && s.Etcd.Text != assess.ErrNoKeys.Error() { // a refusal explains missing keys
+	if !s.Etcd.OK && s.Etcd.Text != assess.ErrNoKeys.Error() { // missing CA keys are reported in s.Refusals
 		add("etcd: %s", strings.TrimPrefix(s.Etcd.Text, "etcd: "))
 	}
 	if !s.API.OK && s.API.Text != assess.ErrNoKeys.Error() {
@@ -172,7 +172,7 @@ func (s Status) findProblems() []string {
 			unseen = fmt.Sprintf(", and %d cannot be seen", s.Inventory.Unseen)
 		}
 		when := ""
-		if len(s.Refusals) > 0 { // plan is refused as well
+		if len(s.Refusals) > 0 { // `drover plan` would refuse to run, too
 			when = ", once the first problems above are fixed"
 		}
 		add("inventory: %d of %d resources differ from it%s: `drover plan --full` shows them%s",

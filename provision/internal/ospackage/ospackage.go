@@ -39,7 +39,8 @@ func Of(c *inventory.Cluster) []Package {
 	return append(need, Package{Name: "conntrack", RPM: "conntrack-tools", Command: "conntrack", Why: "nothing else shows the connections that kube-proxy has translated", Optional: true})
 }
 
-// Installer returns the package manager of a host with these commands, and the package's name there.
+// Installer returns the package manager to use, given the commands that a host has, and the name under which
+// that manager knows the package.
 func (p Package) Installer(commands map[string]bool) (program, name string) {
 	if !commands["apt-get"] && commands["dnf"] {
 		return "dnf", cmp.Or(p.RPM, p.Name)

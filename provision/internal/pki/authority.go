@@ -123,7 +123,7 @@ func (a Authority) String() string {
 // Format handles all verbs like String: %+v would print the whole certificate.
 func (a Authority) Format(f fmt.State, _ rune) { fmt.Fprint(f, a.String()) }
 
-// MarshalText applies to JSON.
+// MarshalText returns the same text as String, so that JSON output never contains the key.
 func (a Authority) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
 
 // Issue creates a key and a certificate for it. The certificate does not outlast the CA.

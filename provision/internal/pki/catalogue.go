@@ -76,14 +76,14 @@ type Certificate struct {
 	Key  File
 }
 
-// Cluster has the properties of the cluster that its certificates contain.
+// Cluster holds the cluster-wide names and addresses that go into certificates.
 type Cluster struct {
 	ServiceIP netip.Addr // the first address of the service CIDR, used by the Service "kubernetes"
 	Domain    string     // domain of services; empty means cluster.local
 	Endpoint  string     // host name or address of the API endpoint; empty if there is none
 }
 
-// Host has the properties of a host that its certificates contain.
+// Host holds the name and address that go into a host's certificates.
 type Host struct {
 	Name    string
 	Address netip.Addr

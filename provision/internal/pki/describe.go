@@ -84,7 +84,7 @@ func sans(c *x509.Certificate) []string {
 	for _, ip := range c.IPAddresses {
 		out = append(out, "IP:"+ip.String())
 	}
-	// drover does not set these, but certificates of others may have them.
+	// drover sets no email or URI names, but certificates issued by other tools may have them.
 	for _, m := range c.EmailAddresses {
 		out = append(out, "email:"+m)
 	}

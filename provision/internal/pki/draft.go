@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Draft is a certificate, with its key, that is not signed yet. The CA's key can thus stay on its
-// host: the data to sign is not secret.
+// Draft is an unsigned certificate with its private key. It allows remote signing: only the data to sign,
+// which is not secret, is sent to the host that stores the CA's key.
 type Draft struct {
 	key  Key
 	form signedForm

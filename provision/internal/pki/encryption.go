@@ -13,9 +13,9 @@ import (
 // EncryptionKeySize is the size of a secretbox key in bytes.
 const EncryptionKeySize = 32
 
-// EncryptionKey encrypts Secrets in etcd. All masters of a cluster have the same key. Like Key, it
-// never appears in output. It points to a string, because fmt follows a pointer to an array if a
-// verb does not match.
+// EncryptionKey encrypts Secrets in etcd. All masters of a cluster have the same key. Like Key, it never
+// appears in output. The field is a *string because fmt prints that as an address, whereas a mismatched verb
+// makes fmt dereference a pointer to an array.
 type EncryptionKey struct{ text *string } // base64
 
 // NewEncryptionKey creates a key.
@@ -33,7 +33,7 @@ func (k EncryptionKey) String() string { return "(encryption key)" }
 // Format handles all verbs like String.
 func (k EncryptionKey) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, k.String()) }
 
-// MarshalText applies to JSON.
+// MarshalText returns the same placeholder as String, so that JSON output never contains the key.
 func (k EncryptionKey) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
 // EncryptionConfig returns the API server's encryption configuration, which is secret. Secrets are

@@ -108,5 +108,5 @@ func (k Key) String() string { return hidden }
 // Format handles all verbs like String: %x and %d would otherwise bypass it.
 func (k Key) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, hidden) }
 
-// MarshalText applies to JSON and other encodings.
+// MarshalText returns a placeholder, so that JSON and other encodings never contain the key.
 func (k Key) MarshalText() ([]byte, error) { return []byte(hidden), nil }

@@ -85,5 +85,5 @@ func (k Kubeconfig) String() string { return "kubeconfig of " + k.User + " for "
 // Format handles all verbs like String.
 func (k Kubeconfig) Format(f fmt.State, _ rune) { fmt.Fprint(f, k.String()) }
 
-// MarshalText applies to JSON.
+// MarshalText returns the same text as String, so that JSON output never contains credentials.
 func (k Kubeconfig) MarshalText() ([]byte, error) { return []byte(k.String()), nil }

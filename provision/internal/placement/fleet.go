@@ -7,19 +7,20 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// fleet has the nodes as numbers, in the scheduler's order: one of each failure domain in turn. It
-// does not change.
+// fleet is the fixed list of nodes in a simulation, with lookup tables. A node is identified by its index.
+// Nodes are in the scheduler's order: round-robin across failure domains. Nodes that have the same taints and
+// labels, apart from the host name, form a "kind", so that selectors are evaluated once per kind.
 type fleet struct {
 	nodes   []Node
 	objects []*corev1.Node // by node: what selectors are matched against
 	index   map[string]int32
 	kind    []int32            // by node: index into kinds
-	kinds   []int32            // one node for each set of nodes with the same taints and the same labels, except for the host name
+	kinds   []int32            // by kind: the index of a representative node
 	domains map[string][]int32 // nodes by failure domain
 	topos   map[string]*topology
 }
 
-// topology is the division of the nodes by one label.
+// topology groups the nodes by their value of one label. The distinct values are numbered from 0.
 type topology struct {
 	value   []int32 // by node; -1 if it lacks the label
 	values  int
@@ -107,19 +108,18 @@ func (f *fleet) topology(key string) *topology {
 	return t
 }
 
-// work is a workload with precomputed data about the fleet.
+// work is a workload with its selectors, tolerations and spread rules evaluated against the fleet.
 type work struct {
 	*Workload
 	admits     []bool // by kind of node: its labels match and its taints are tolerated
 	selects    []bool // by kind of node: its labels match
 	avoids     []int32
 	hasAvoided bool   // some kind has PreferNoSchedule taints that are not tolerated
-	byName     []bool // by node, if its selector depends on node names: it matches; selects is all true then
+	byName     []bool // by node: the selector matches; only set if it uses node names, and selects is then all true
 	hard       []rule
 	soft       []rule
 	ownRules   bool
-	// scored are the requests that the scheduler uses to compare nodes. It has defaults for pods
-	// without requests.
+	// scored are the requests used for scoring nodes, with the scheduler's defaults in place of zero values.
 	scored Resources
 }
 
@@ -185,5 +185,5 @@ func (f *fleet) selected(w *work, n int32) bool {
 	return w.selects[f.kind[n]] && w.named(n)
 }
 
-// named applies a selector that depends on the names of nodes.
+// named reports whether node n matches a selector that uses node names. It is true for all other selectors.
 func (w *work) named(n int32) bool { return w.byName == nil || w.byName[n] }

@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// Loss is the result without some failure domains.
+// Loss is the simulated placement after all nodes of some failure domains have failed.
 type Loss struct {
 	Domains []string `json:"domains"`
-	// All means that all sets of this many domains were tried. Otherwise only the sets were tried
-	// that have the most of one resource, or the most room for one workload, or whose domains are
-	// the worst individually.
+	// All means that every combination of this many domains was simulated. Otherwise only likely candidates
+	// were: the domains with the most of one resource, with the most room for one workload, or whose
+	// individual loss is worst.
 	All    bool   `json:"all"`
 	Result Result `json:"result"`
 }
@@ -20,8 +20,8 @@ type Loss struct {
 // Domains returns the failure domains, sorted.
 func (p *Placement) Domains() []string { return sorted(p.fleet.domains) }
 
-// Remove returns the result without some nodes: their pods are placed again, in many orders, and
-// the others stay.
+// Remove simulates the loss of the named nodes. Their pods are rescheduled, in many submission orders, while
+// all other pods stay where they are.
 func (p *Placement) Remove(names ...string) (Result, error) {
 	gone := make([]bool, len(p.fleet.nodes))
 	for _, name := range names {
@@ -35,8 +35,7 @@ func (p *Placement) Remove(names ...string) (Result, error) {
 	return p.result(runs, p.lossy).located(runs[0]), nil
 }
 
-// Lose is Remove for all nodes of some failure domains. The result does not contain the nodes of
-// the pods.
+// Lose is like Remove for all nodes of the given failure domains, but leaves Outcome.On unset.
 func (p *Placement) Lose(domains ...string) (Result, error) {
 	for _, d := range domains {
 		if p.fleet.domains[d] == nil {
@@ -93,7 +92,8 @@ func (p *Placement) LikelyLoss(k int) Loss {
 // Losses estimates the cost of EachDomain: the number of failure domains times the number of pods.
 func (p *Placement) Losses() int { return len(p.fleet.domains) * p.wanted }
 
-// extendSets returns the sets extended by each later domain, or nil if there are too many.
+// extendSets grows each combination of domains by one, using every domain that sorts after its last element.
+// It returns nil if the number of combinations exceeds the limit many.
 func extendSets(sets [][]string, domains []string, many int) (out [][]string) {
 	for _, set := range sets {
 		for _, d := range domains {
@@ -132,8 +132,8 @@ func (p *Placement) top(sets [][]string, k int, value func(domain string) int64)
 	return append(sets, set)
 }
 
-// largest returns the sets of k domains that have the most of one resource, or the most room for
-// one of the first workloads.
+// largest returns the combinations of k domains that have the most of one resource, or the most room for one
+// workload. The workloads parameter limits how many workloads are considered.
 func (p *Placement) largest(k, workloads int) (sets [][]string) {
 	of := func(value func(n int32) int64) {
 		sums := map[string]int64{}
@@ -197,9 +197,9 @@ func (p *Placement) without(gone []bool, budget int) []*run {
 	return runs
 }
 
-// situations returns the starting points after a loss: the worst placements before it, and those of
-// the standard orders. If the budget allows many tries, it includes the other random outcomes of
-// the same orders.
+// situations returns the starting points for rescheduling after a loss: each placement that Place kept, minus
+// the lost nodes. If the computation budget allows, it adds the placements that the same submission orders
+// produced with other random tie-breaks.
 func (p *Placement) situations(gone []bool, budget int) (from []situation) {
 	add := func(s *state, of int) {
 		s = s.clone()

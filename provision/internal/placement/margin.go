@@ -1,12 +1,11 @@
 package placement
 
-// Margin is a percentage of pods that is subtracted from a result, because orders that were not
-// tried may be worse.
+// Margin is a safety margin: a percentage subtracted from the number of pods that fit. That number depends on
+// the order in which pods reach the scheduler, and an order that was not simulated may be worse.
 type Margin int
 
-// The margin is larger after a loss, because two orders matter then: that of the first placement,
-// and that of the pods that are placed again. It is largest with pods that are large compared to
-// the nodes.
+// The margin is larger after the loss of nodes, because two submission orders matter then: that of the initial
+// placement and that of the rescheduled pods. It is largest if pods are large relative to the nodes.
 const (
 	none            Margin = 0 // every order has the same result
 	Whole           Margin = 1

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// order is an order in which the pods of workloads are submitted.
+// order describes a sequence in which pods are submitted to the simulated scheduler. The sequence affects how
+// many pods fit, so the search tries many.
 type order struct {
 	works []int
 	style style
@@ -23,10 +24,11 @@ const (
 	inTurn                // the same number of pods of each workload in turn, so that small workloads end first
 )
 
-// turn is a number of pods of one workload that are submitted together.
+// turn is a batch of pods of one workload that are submitted together. work is the workload's index.
 type turn struct{ work, pods int }
 
-// turns splits the pods into turns of at least atOnce pods.
+// turns returns the batches in submission order. pods holds the pod count of each workload. atOnce, the number
+// of pods that the simulation places in one step, limits how finely a workload is split.
 func (o order) turns(pods []int, atOnce int) []turn {
 	type piece struct {
 		turn
@@ -63,12 +65,11 @@ func (o order) turns(pods []int, atOnce int) []turn {
 	return turns
 }
 
-// evenly is a number of parts that is large enough to count as evenly mixed.
+// evenly is the number of batches per workload at which the workloads count as evenly interleaved.
 const evenly = 16
 
-// standardOrders returns standard orders, the most significant first: the largest pods first, the smallest
-// first, all mixed, as given, those with a high share of memory first, and those with a high share
-// of CPU first.
+// standardOrders returns the orders that a search starts with, most important first: largest pods first,
+// smallest pods first, interleaved, as given, memory-heavy pods first, and CPU-heavy pods first.
 func standardOrders(works []*work, whole Resources) []order {
 	share := func(w *work) float64 {
 		return max(part(w.Requests.CPU, whole.CPU), part(w.Requests.Memory, whole.Memory))

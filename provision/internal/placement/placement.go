@@ -2,7 +2,8 @@ package placement
 
 import "slices"
 
-// Placement is a set of workloads with possible placements on nodes.
+// Placement holds the results of simulating the scheduling of workloads on nodes. Each simulation, or "run",
+// submits the pods in one particular order. The methods report the worst case among the runs.
 type Placement struct {
 	fleet  *fleet
 	works  []*work
@@ -11,8 +12,8 @@ type Placement struct {
 	runs   []*run // the worst runs found, the worst first
 	plain  []*run // the runs of the standard orders
 	exact  bool   // every order and every choice of the scheduler has the same result
-	alone  bool   // the same, but only before a loss, because only one workload is left to place
-	lossy  Margin // the margin after a loss
+	alone  bool   // like exact, but only while no node is lost: at most one workload has pods to place
+	lossy  Margin // the safety margin that applies after the loss of nodes
 }
 
 // Place places workloads on nodes: first DaemonSets, then the running pods on their nodes, then the
@@ -52,7 +53,8 @@ func Place(nodes []Node, workloads []Workload) *Placement {
 	return p
 }
 
-// claim returns how many replicas fit in every order.
+// claim returns how many replicas can be expected to fit in any submission order: the lowest count among the
+// runs. Unless the result is exact, each count is adjusted by the run's spare room and the safety margin m.
 func (p *Placement) claim(runs []*run, m Margin) int {
 	least := p.wanted
 	for _, r := range runs {
@@ -118,7 +120,8 @@ func (s *state) outcome(i int) Outcome {
 	return o
 }
 
-// located adds the nodes of the pods, which takes time in proportion to their number.
+// located fills in Outcome.On from the worst run. It is a separate step because its cost grows with the number
+// of pods.
 func (r Result) located(worst *run) Result {
 	for i := range r.Workloads {
 		r.Workloads[i].On = worst.byNode(i)

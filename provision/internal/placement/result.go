@@ -1,13 +1,14 @@
 package placement
 
-// Result says how many pods fit.
+// Result reports how many pods fit on the nodes. That depends on the order in which the pods are submitted to
+// the scheduler, so it describes the worst order that was simulated.
 type Result struct {
 	Wanted int `json:"wanted"` // replicas of all workloads, without DaemonSets
-	// Placed is the number of replicas that fit in any order. In a single order, more may fit.
+	// Placed is the number of replicas that fit regardless of the order. In a particular order, more may fit.
 	Placed int  `json:"placed"`
 	Exact  bool `json:"exact"` // Placed is the same in every order
-	// Workloads are the outcomes in the worst order that was found. Their sum can exceed Placed by
-	// the margin.
+	// Workloads are the outcomes in the worst order found. Their sum can exceed Placed, from which a safety
+	// margin is subtracted.
 	Workloads []Outcome `json:"workloads"`
 	Order     []string  `json:"order"`           // names of the workloads in the order in which they were submitted
 	Mixed     bool      `json:"mixed,omitempty"` // the workloads were interleaved
@@ -38,10 +39,10 @@ type Outcome struct {
 	On        map[string]int `json:"on,omitempty"`  // pods by node
 }
 
-// Shortage says what is insufficient.
+// Shortage is the reason why a pod could not be placed.
 type Shortage string
 
-// The shortages, from the most fundamental one.
+// The shortages, most fundamental first.
 const (
 	ShortNode     Shortage = "node"   // no node accepts the pods
 	ShortSpread   Shortage = "spread" // a hard topology spread rule

@@ -1,7 +1,7 @@
 package placement
 
-// compared returns how many nodes with room the scheduler compares for a pod: all if there are few,
-// otherwise a part, continuing with the next part for the next pod.
+// compared returns how many feasible nodes kube-scheduler scores for a pod in a cluster of this size. In a
+// small cluster it scores all nodes. In a large one it scores a sample, which rotates from pod to pod.
 func compared(nodes int) int {
 	const few = 100
 	if nodes < few {
@@ -10,8 +10,8 @@ func compared(nodes int) int {
 	return max(few, nodes*max(5, 50-nodes/125)/100)
 }
 
-// batch returns how many pods are placed with one comparison. It is 1 if the scheduler compares all
-// nodes. If it only compares a sample, its choice is arbitrary anyway.
+// batch returns how many pods the simulation places per scoring pass. It is 1 if the scheduler scores all
+// nodes. If it scores only a sample, its choice is arbitrary anyway, so several pods can share a pass.
 func batch(nodes int) int {
 	if nodes < 100 {
 		return 1
@@ -19,7 +19,7 @@ func batch(nodes int) int {
 	return compared(nodes) / 16
 }
 
-// schedule places pods of a workload, as many as fit.
+// schedule simulates the scheduling of pods of workload i. Pods that do not fit are counted as missing.
 func (s *state) schedule(i, pods int) {
 	if s.works[i].DaemonSet {
 		s.daemons(i)
@@ -50,7 +50,8 @@ func (s *state) daemons(i int) {
 	clearSlots(s, i)
 }
 
-// find collects nodes that accept a pod, as many as the scheduler compares.
+// find fills s.found with feasible nodes for workload i, up to the sample size, and reports whether it found
+// any.
 func (s *state) find(i int) bool {
 	w, enough := s.works[i], compared(len(s.order))
 	s.found = s.found[:0]
@@ -76,8 +77,8 @@ func (s *state) allowed(n int32) bool {
 	return true
 }
 
-// take places a pod on each of the best nodes and returns their number. Among equal nodes the
-// choice is random, as in the scheduler.
+// take places up to the given number of pods, one on each of the highest-scoring nodes, and returns how many
+// it placed. Ties are broken at random, as in the scheduler.
 func (s *state) take(i, pods int) (taken int) {
 	most, least := int32(0), int32(scoreMax)
 	for _, score := range s.scores {
@@ -92,7 +93,7 @@ func (s *state) take(i, pods int) (taken int) {
 		s.tally[score] = 0
 	}
 	first := int(s.nextRandom() % uint64(len(s.found)))
-	for _, equal := range []bool{false, true} { // first the nodes above the bar, then those at the bar
+	for _, equal := range []bool{false, true} { // first the nodes above the cutoff score (bar), then the ties
 		for k := range s.found {
 			at := (first + k) % len(s.found)
 			if taken == pods {

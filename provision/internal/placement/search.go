@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 )
 
-// The budget for one question, as the number of nodes that are compared for pods. Some standard
-// orders are tried in any case.
+// Limits of the search for the pod submission order in which the fewest pods fit. wholeBudget bounds the work
+// of one query, counted in node scorings. At least minTries orders are tried regardless of the budget.
 const (
 	wholeBudget = 16_000_000
 	maxTries    = 400
@@ -20,11 +20,11 @@ const (
 	repetitions = 10
 )
 
-// situation is a state with the pods that are still to be submitted.
+// situation is the starting point of a simulation: a state, and the number of pods to submit per workload.
 type situation struct {
 	*state
 	pods []int
-	of   int // index of the run that it comes from; situations of the same run only differ by random choices
+	of   int // index of the run that produced it; situations with the same index differ only in tie-breaks
 }
 
 // run is the result of submitting the pods in one order.
@@ -34,7 +34,7 @@ type run struct {
 	order  order
 	others []*state // other results of the same order
 	placed int      // replicas, without pods of DaemonSets
-	slack  int      // if all pods were placed: how many more of each workload would fit, at least; counted up to the largest margin
+	slack  int      // if all pods fit: how many more of any one workload would fit, capped at the largest Margin
 }
 
 // worse sorts runs by the number of placed pods, then by slack.
@@ -84,8 +84,8 @@ func search(from []situation, wanted, budget int) (worst, plain []*run) {
 	return runs[:min(len(runs), maxWorst)], plain
 }
 
-// repeat repeats a run with other random choices and returns the worst result. The worst of all
-// runs is otherwise mostly due to chance.
+// repeat reruns r's order with other random tie-breaks and returns the worst repetition. This filters out runs
+// that were the worst of hundreds only by chance.
 func (r *run) repeat(from []situation, dice *rand.Rand, wanted int) *run {
 	var like []situation
 	for _, f := range from {
@@ -150,7 +150,7 @@ func (s situation) submit(o order, wanted int) *run {
 	return r
 }
 
-// room returns how many more pods of each workload would fit, at most enough.
+// room returns how many more pods fit of the workload that has the least room, capped at enough.
 func (s *state) room(enough int) int {
 	least := enough
 	for i, w := range s.works {

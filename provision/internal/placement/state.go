@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// load is the load of a node.
+// load holds the summed requests of the pods on a node, and the node's capacity.
 type load struct {
 	cpu, memory, pods         int64
 	scoredCPU, scoredMemory   int64
@@ -59,7 +59,7 @@ func (u *usage) holds(w *work, n int32) bool {
 	return u.loads[n].holds(w.Requests) && (len(w.Extended) == 0 || u.fits(w, n) > 0)
 }
 
-// job has the nodes of one workload's pods.
+// job records on which nodes the pods of one workload were placed, and how many did not fit.
 type job struct {
 	nodes   []int32 // without duplicates, in the order of their first pod
 	pods    []int32 // by index in nodes
@@ -67,12 +67,12 @@ type job struct {
 	missing int
 }
 
-// state has nodes with pods on them.
+// state is the mutable state of one scheduling simulation: which pods are on which nodes.
 type state struct {
 	usage
 	works  []*work
 	jobs   []job // by index in works
-	start  int   // where the scheduler continues
+	start  int   // the position in order at which the next scan for nodes starts
 	random uint64
 	scratch
 }
@@ -156,7 +156,7 @@ func clearSlots(s *state, i int) {
 	}
 }
 
-// open prepares the placement of a workload: it computes the counters of its rules.
+// open makes workload i the current one: it fills scratch, including the pod counters of the spread rules.
 func (s *state) open(i int) {
 	for at, n := range s.jobs[i].nodes {
 		s.slot[n] = int32(at + 1)

@@ -48,10 +48,11 @@ type Toleration struct {
 	Effect     Effect
 }
 
-// Node is a node. Its name and failure domain also count as labels, unless Labels has other values.
+// Node is a Kubernetes node as the simulation sees it. Name and Domain also serve as the labels LabelHost and
+// LabelDomain, unless Labels overrides them.
 type Node struct {
 	Name        string
-	Domain      string // failure domain; empty means its own, "host NAME"
+	Domain      string // failure domain; if empty, the node alone forms the domain "host NAME"
 	Labels      map[string]string
 	Taints      []Taint
 	Allocatable Resources

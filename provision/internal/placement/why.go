@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// why says what prevents one more pod of a workload.
+// why returns the reason why no further pod of workload i fits, as a category and as a message for the user.
 func (s *state) why(i int) (Shortage, string) {
 	w := s.works[i]
 	var may, roomy, lackExtended int

@@ -16,8 +16,9 @@ const (
 	gib = int64(1) << 30
 )
 
-// requiredSpace lists the free space that directories need before a host joins. fail is what the bootstrap uses, and warn what a running
-// cluster soon needs. Directories on the same file system add up. The figures are estimates: a set of binaries is 0.8 GiB, and
+// requiredSpace lists the free space that directories need before a host joins. Less than fail, which the
+// installation itself uses, is an error. Less than warn, which a running cluster soon needs, is a warning.
+// Requirements on the same file system add up. The figures are estimates: the binaries take 0.8 GiB, and
 // etcd's quota is 8 GiB.
 var requiredSpace = []struct {
 	path       string

@@ -49,7 +49,8 @@ func (r checkInput) duplicates(
 	return all
 }
 
-// incomparable is for values that are known only for the checked hosts.
+// incomparable is the "other" argument of duplicates for values that Identity lacks. Hosts that are not being
+// checked are then left out of the comparison.
 func incomparable(Identity) string { return "" }
 
 const duplicateFix = "check that both addresses in the inventory are right; if they are, one machine was copied from the other: "

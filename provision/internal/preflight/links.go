@@ -38,8 +38,9 @@ const (
 // node is paired only with masters, members and the adjacent hosts in the inventory.
 const fullMesh = 16
 
-// Links returns the connections to test: those from and to joining hosts. present reports whether a host is reachable.
-// Connections between members are not tested, because a BGP speaker treats a second connection from its peer as a restart.
+// Links returns the connections to test: those from and to hosts that are about to join the cluster. present
+// reports whether a host is reachable. Connections between members (hosts that have joined) are not tested,
+// because a BGP speaker treats a second connection from its peer as a restart.
 func Links(c *inventory.Cluster, facts map[string]survey.Facts, present func(host string) bool) []Link {
 	l := links{c: c, facts: facts, joining: map[string]int{}}
 	for _, h := range c.Hosts() {

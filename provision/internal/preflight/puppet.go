@@ -10,7 +10,8 @@ import (
 // Puppet holds the conflicts between a host's Puppet agent and drover.
 type Puppet struct {
 	Conflicts []catalog.Conflict
-	// From is the source of the information; see catalog.Managed.
+	// From names the source of the agent's resource list: "catalog", "resources.txt", or "" if neither was
+	// read.
 	From string
 	// Why explains why the information is incomplete. It is empty otherwise.
 	Why string

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Caller is this process with all its ancestors. If the agent is one of them, it waits for drover,
-// so drover must not wait for it.
+// Caller identifies this process and its ancestors, to detect that the Puppet agent started drover. Such an
+// agent waits for drover to exit, so waiting for the agent to finish would deadlock.
 type Caller struct {
 	boot, space string
 	started     map[int]string // PID → start time in ticks since boot

@@ -20,23 +20,23 @@ var (
 	releaseScript string
 )
 
-// Hold disables an agent while its host is changed.
+// Hold keeps a host's Puppet agent disabled while drover changes the host.
 type Hold struct {
 	Run    Run
 	Caller Caller
-	// Wait is how long to wait for a running agent. For is the time after which the host enables
-	// the agent by itself.
+	// Wait is how long to wait for a running agent to finish. For is the delay after which a timer on the host
+	// re-enables the agent, in case drover is killed.
 	Wait, For time.Duration
-	// Waiting receives what is waited for. Say receives remarks for the user.
+	// Waiting receives progress messages during the wait. Say receives notices for the user.
 	Waiting, Say func(string)
 }
 
 // pollInterval is the interval of the checks whether an agent has finished.
 const pollInterval = 2 * time.Second
 
-// Take disables a host's agent and waits until it is not running. Pass the returned agent to
-// Release, also after an error. It is empty if nothing was disabled: an agent that is already
-// disabled stays so, and an agent that started this process is not disabled.
+// Take disables a host's agent and waits until it is not running. Pass the returned Agent to Release, even
+// after an error. It is the zero value if Take disabled nothing, because the agent was already disabled
+// outside drover or is an ancestor of this process.
 func (o Hold) Take(ctx context.Context, w host.Writer, a Agent) (Agent, error) {
 	l, err := Query(ctx, w, a, false)
 	if err != nil {
@@ -121,8 +121,9 @@ func (o Hold) waitUntilIdle(ctx context.Context, h host.Reader, a Agent, now Sta
 	return err
 }
 
-// UnfencedRunner runs a command without fencing and without waiting for other commands. This is
-// safe, because it only removes what this run has created.
+// UnfencedRunner runs a command without fencing (the check that no newer drover run has taken over the cluster
+// lock) and without waiting for other commands. That is safe for Release, which only removes what its own run
+// created.
 type UnfencedRunner interface {
 	Name() string
 	RunUnfenced(ctx context.Context, c host.Cmd) (host.Result, error)

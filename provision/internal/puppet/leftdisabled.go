@@ -10,11 +10,12 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// ID returns the ID of a host's agent.
+// ID returns the plan ID of a host's Puppet agent.
 func ID(hostname string) plan.ID { return plan.NewID(hostname, "puppet", "agent") }
 
-// LeftDisabled enables an agent that an interrupted run of drover has left disabled. run returns
-// the ID of the current run, or "" if it has none yet.
+// LeftDisabled returns a step that re-enables a Puppet agent that an interrupted drover run left disabled. It
+// detects this from the note, a file at NotePath that records which run disabled the agent. run returns the ID
+// of the current run, or "" if it has none yet.
 func LeftDisabled(hostname string, run func() string) resource.Step {
 	want := plan.State{"agent": "left to Puppet"}
 	return resource.Step{
@@ -36,8 +37,8 @@ func LeftDisabled(hostname string, run func() string) resource.Step {
 			if err != nil {
 				return err
 			}
-			// If Puppet is installed, this run has replaced the note already. Otherwise the note is
-			// still that of the old run.
+			// If Puppet is installed, the current run has already disabled the agent and overwritten the note.
+			// Otherwise the note still names the interrupted run.
 			res, err := h.Probe(ctx, host.Cmd{Argv: []string{"cat", NotePath}})
 			if err != nil {
 				return err

@@ -13,10 +13,12 @@ import (
 	"github.com/droverctl/drover/provision/internal/catalog"
 )
 
-// Managed is what an agent manages on its host.
+// Managed lists the resources that a Puppet agent manages on its host.
 type Managed struct{ catalog.Managed }
 
-// line parses a line about managed resources. The catalog comes first and takes precedence.
+// line parses one output line of the script that queries the agent; word is its first word. The line holds the
+// encoded catalog or resources.txt, or reports that a file is too large. The catalog is printed first and
+// takes precedence.
 func (m *Managed) line(word, rest string) error {
 	if word == "large" {
 		size, path, _ := strings.Cut(rest, " ")
@@ -42,7 +44,7 @@ func (m *Managed) line(word, rest string) error {
 		parse, from = catalog.ParseTitles, "resources.txt"
 	}
 	resources, err := parse(io.LimitReader(content, maxCatalog))
-	if err != nil { // it is being written, or has an unknown format
+	if err != nil { // the file is still being written, or has an unknown format
 		m.Why = err.Error()
 		return nil //nolint:nilerr // Why reports the error
 	}

@@ -17,7 +17,7 @@ type Access struct {
 	Cert, Key, CA string
 }
 
-// settings are Puppet's names of these files, in the order of fields.
+// settings are the Puppet settings for Cert, Key and CA, in the order that the fields method returns.
 var settings = []string{"hostcert", "hostprivkey", "localcacert"}
 
 func (a *Access) fields() []*string { return []*string{&a.Cert, &a.Key, &a.CA} }

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// Hosts returns the nodes whose certificate names the cluster, including deactivated and expired ones, with the facts at paths.
-// statuses also covers the certnames in others. at is PuppetDB's current time.
+// Hosts returns the nodes whose pp_cluster certificate extension equals cluster, including deactivated and
+// expired ones. paths lists the facts to fetch, such as facts.networking.ip. statuses covers these nodes and
+// the additional certnames in others. at is PuppetDB's current time.
 func (c *Client) Hosts(ctx context.Context, cluster string, paths, others []string) (nodes []Node, statuses map[string]Status, at time.Time, err error) {
 	fields := []string{"certname", "timestamp", "trusted.extensions", "facts.ssh"}
 	for _, p := range paths {

@@ -26,13 +26,14 @@ import (
 type Node struct {
 	Name    string
 	Address netip.Addr // invalid if it is unknown
-	Reached bool       // its host is connected
+	Reached bool       // drover has an SSH connection to its host
 	Named   bool       // it is in the inventory
 	Made    reset.Host // what drover installed on the host, if it is connected
 	Master  bool
 	Member  *etcd.Member // its etcd member; nil if it has none
-	Former  *Former      // nil if no other machine takes over its name
-	// Ended means that an earlier run has deleted its Node, which is the last step on its host.
+	Former  *Former      // set if a replacement machine takes over the node's name
+	// Ended means that an earlier run has already deleted the Node object, so nothing is left to do on the
+	// host.
 	Ended bool
 }
 
@@ -44,7 +45,7 @@ func (n Node) On() string {
 	return n.Name
 }
 
-// LeavesAddress reports whether no machine uses the node's address afterwards.
+// LeavesAddress reports whether the node's IP address is unused after the removal.
 func (n Node) LeavesAddress() bool { return n.Former == nil || n.Former.Machine != "" }
 
 // deletionID returns the ID of the step that deletes the Node.
@@ -71,22 +72,22 @@ type Inputs struct {
 	Blind bool
 	// Host returns the connection to a host, or nil.
 	Host func(name string) host.Reader
-	// Wiped deletes the lock's files on a host that was reset, or schedules that for the end of the
-	// run if the lock is held there.
+	// Wiped is called after a host is reset. It deletes the files of drover's cluster lock on that host, or
+	// defers that to the end of the run if the lock is currently held there.
 	Wiped func(ctx context.Context, name string) error
-	// Lists are the load balancer configurations of the remaining hosts, without the removed
-	// masters.
+	// Lists are the IDs of the changes that drop the removed masters from the API load balancers of the
+	// remaining hosts.
 	Lists []plan.ID
 	Now   func() time.Time
 }
 
-// Steps are the resources of a removal, and what other resources must wait for: BIG-IPs remove the
-// neighbors after Drained, and check their routes after Gone; load balancers drop masters after
-// Emptied.
+// Steps holds the resources of a removal, and IDs for other resources to depend on. After Drained (all nodes
+// are drained), BIG-IPs remove the BGP neighbors. After Gone (Nodes and address blocks are deleted), their
+// routes are checked. After Emptied (the masters are drained), API load balancers drop those masters.
 type Steps struct {
 	Resources              []resource.Resource
 	Drained, Gone, Emptied []plan.ID
-	// Former are the previous machines, by the name that another machine takes over.
+	// Former holds the machines that are being replaced, by node name.
 	Former map[string]Former
 }
 
@@ -98,7 +99,7 @@ func Of(in Inputs, forgotten []plan.ID) Steps {
 		s.Resources = append(s.Resources, r)
 		return r.Item().ID
 	}
-	var begin, before []plan.ID // the first snapshot, and the removal of the previous master
+	var begin, before []plan.ID // the first etcd snapshot, and the removal of the previous master
 	for _, n := range in.Nodes {
 		if n.Member != nil && len(begin) == 0 {
 			begin = []plan.ID{add(in.Snapshot(n))}
@@ -223,10 +224,10 @@ type HostReset struct{ resource.Step }
 // VerifiedByApply means that the engine need not observe the host again.
 func (HostReset) VerifiedByApply() {}
 
-// ResetHost resets the host and deletes the lock's files there. The Node is deleted afterwards, when
-// nothing is left to do on the host. If the lock is held on this master, its files stay until it is
-// released. They still count as something to delete, so that the next run finishes the removal if
-// this one is killed.
+// ResetHost returns the step that uninstalls drover's components from the host and deletes the cluster lock's
+// files there. It precedes the deletion of the Node. If the lock is held on this master, the files stay until
+// the lock is released. Until then the step is observed as pending, so that the next run finishes the removal
+// if this one is killed.
 func (in Inputs) ResetHost(n Node, needs ...plan.ID) HostReset {
 	return HostReset{resource.Step{
 		ID: ResetID(n.On()), Needs: needs, Want: nil,
@@ -303,8 +304,8 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 			if err := requireNodeDown(ctx, w, n); err != nil {
 				return err
 			}
-			// Delete these before the Node: if the run is killed, the next one finds the removal by
-			// the Node.
+			// Delete these objects first: if this run is killed, the next one detects the unfinished removal
+			// only while the Node exists.
 			if err := api.ForgetRequests(ctx, name); err != nil {
 				return err
 			}

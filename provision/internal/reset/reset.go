@@ -153,7 +153,8 @@ func (h Host) Wipe(ctx context.Context, w host.Writer) error {
 	return nil
 }
 
-// Forget removes the lock, epoch and history files from a host. Call it after Wipe.
+// Forget removes drover's bookkeeping from a host: the cluster lock, its fencing counter (the epoch) and the
+// run history. Call it after Wipe.
 func Forget(ctx context.Context, c lock.Conn) error {
 	res, err := c.RunUnfenced(ctx, host.Cmd{Argv: []string{"sh", "-c", forget, "drover-forget"}})
 	if err == nil && res.Exit != 0 {

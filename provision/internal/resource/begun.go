@@ -8,38 +8,39 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// begunPrefix begins the file in StartedDir of a unit that was started, but has not passed its checks
-// yet. The InvocationID of the start and the digest of the inputs follow.
+// begunPrefix marks a systemd unit as "begun": started, but not yet verified by its health checks. The unit's
+// file in StartedDir then holds this prefix, systemd's InvocationID, and the digest of the unit's inputs (the
+// files and binaries that it reads).
 //
-// A unit may become ready only after a run has given up waiting for it. By this file, the next run
-// knows that it need not restart the unit once more. If systemd has restarted the unit since, the
-// InvocationID is another one.
+// A unit may become ready only after a drover run has given up waiting for it. The marker lets the next run
+// skip another restart. It no longer matches if systemd has restarted the unit since, because that changes the
+// InvocationID.
 const begunPrefix = "begun "
 
 // startKept is the output of a start script that did not restart the unit, because an earlier run has
 // started it with the wanted inputs.
 const startKept = "kept"
 
-// notesBegun reports whether the start script notes what it begins. Without checks after the start, the
-// script records the start itself. A reload keeps the InvocationID, and a smoke test only runs after a
-// start.
+// notesBegun reports whether the start script writes the begun marker. A unit without later checks needs none,
+// because the script records its start as complete. The marker is unusable for a reload, which keeps the
+// InvocationID, and for a unit with a smoke test, which only runs after an actual start.
 func (u Unit) notesBegun(c plan.Change) bool {
 	return u.checkedLater(c.Action) && u.Verb == "" && u.SmokeTest == "" && c.Before["inputs"] != u.Item().Want["inputs"]
 }
 
-// mayBeBegun reports whether an earlier run may have started the unit with its wanted inputs. A changed
-// input may have the same digest: a renewed certificate has.
+// mayBeBegun reports whether an earlier run may have started the unit with its wanted inputs. It is false if
+// this run changed an input, because some changes, such as a certificate renewal, do not alter the digest.
 func (u Unit) mayBeBegun(w Env, c plan.Change) bool {
 	_, _, outdated := strings.Cut(c.Before["active"], ",") // such as "active, but its unit file has changed since"
 	return u.notesBegun(c) && c.Action == plan.Update && !outdated && !w.InputsChanged
 }
 
-// noteBegun returns what the start script does before and after the start to note what it begins. With
-// keep, it ends before the start if the unit is active and was begun with the wanted inputs.
+// noteBegun returns the shell code that surrounds the start command to write the begun marker. If keep is set,
+// the code skips the start when the unit is active and its marker matches the wanted inputs.
 //
-// systemctl waits until the unit has started. If the script is terminated during that wait, the trap
-// writes the note, because systemd continues the start. Until the InvocationID has changed, the earlier
-// process may still run, and nothing is noted.
+// systemctl blocks until the unit has started. If the script is terminated meanwhile, systemd continues the
+// start, so a trap still writes the marker. Nothing is written until the InvocationID has changed, because the
+// old process may still be running.
 func (u Unit) noteBegun(c plan.Change, keep bool) (before, after string) {
 	if !u.notesBegun(c) {
 		return "", ""

@@ -10,12 +10,12 @@ import (
 
 // Diagnosable is a resource that can explain why a change of it failed.
 type Diagnosable interface {
-	// Evidence returns details for the user, in lines. It is empty if there are none.
+	// Evidence returns diagnostic text for the user, possibly several lines, or "" if there is none.
 	Evidence(ctx context.Context, w Env) string
 }
 
-// Explained adds the evidence to the error of a failed change. Nothing is added if the run was
-// stopped or the host was lost.
+// Explained appends r's Evidence to the error of a failed change. Nothing is appended if ctx is done or the
+// connection to the host was lost.
 func Explained(ctx context.Context, r Resource, w Env, err error) error {
 	witness, ok := r.(Diagnosable)
 	if err == nil || !ok || ctx.Err() != nil || host.Lost(err) || errors.As(err, new(explainedError)) {

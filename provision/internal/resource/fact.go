@@ -25,8 +25,8 @@ type Fact struct {
 	Host, Cluster, Role string
 	// Versions are the versions of the installed components.
 	Versions map[string]string
-	// Own are the wanted resources of this host. The fact contains a digest of their state, and
-	// records the time of the last change to any of them.
+	// Own are the plan items of this host. The fact contains a digest of their wanted state, and the time of
+	// the last change to any of them.
 	Own []plan.Item
 	// Among reports whether an item is part of this run. nil means that all are.
 	Among func(plan.ID) bool
@@ -44,7 +44,7 @@ func (f Fact) WithDigest() Fact {
 	if f.Among != nil {
 		f.tells = slices.DeleteFunc(f.tells, func(id plan.ID) bool { return !f.Among(id) })
 	}
-	f.Own = nil // release the memory: a thousand hosts have as many
+	f.Own = nil // free the items, which add up in a large cluster
 	return f
 }
 
@@ -62,8 +62,8 @@ func (f Fact) Item() plan.Item {
 	return plan.Item{ID: FactID(f.Host), Want: want, Reflects: f.tells}
 }
 
-// unread returns the items that no other item reads. Every change of the host also changes one of
-// them.
+// unread returns the items that are not among the Triggers of another item. Changes propagate along Triggers,
+// so every change on the host also changes one of the returned items.
 func unread(items []plan.Item) []plan.ID {
 	read := map[plan.ID]bool{}
 	for _, i := range items {
@@ -132,12 +132,11 @@ func (f Fact) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	return s, nil
 }
 
-// changingMode is the mode of the fact while its host is being changed. If a run is interrupted,
-// the mode stays and tells the next run that the host may have changed. All users can read the fact
-// as before.
+// changingMode is the file mode of the fact while its host is being changed. After an interrupted run the mode
+// remains, as a sign to the next run that the host may have changed. The file stays world-readable.
 const changingMode = 0o444
 
-// Changing sets the mode of a host's fact, if it exists, before the host is changed.
+// Changing sets a host's fact file, if it exists, to changingMode. Call it before changing the host.
 func Changing(ctx context.Context, w host.Writer) error {
 	const script = `: drover-fact-changing; [ ! -f "$1" ] || chmod -- "$2" "$1"`
 	_, err := w.Run(ctx, host.Cmd{Argv: []string{"sh", "-c", script, "drover-fact-changing", FactPath, fmt.Sprintf("%04o", changingMode)}})

@@ -17,8 +17,8 @@ type File struct {
 	Host    string
 	Path    string
 	Content []byte
-	// Digest stands for the content in the wanted state. Empty means the digest of Content. It can
-	// also be the digest of an earlier content that is still acceptable; Written is then the digest
+	// Digest represents the content in the wanted state, and defaults to the digest of Content. To accept an
+	// older version of the file as well, set Digest to that version's digest and ContentDigest to the digest
 	// of Content.
 	Digest, ContentDigest string
 	Mode                  fs.FileMode

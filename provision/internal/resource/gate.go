@@ -16,11 +16,11 @@ import (
 // API that answers, nodes that are Ready. It changes nothing.
 type Gate struct {
 	Name  string
-	What  string // completes "waiting for"
+	What  string // describes the condition in messages: "waiting for <What>"
 	Limit time.Duration
 	Needs []plan.ID
-	// Again are dependencies after whose changes the condition is waited for, also if it is met before them.
-	// Without them, it only orders what comes before and after it.
+	// Again lists dependencies whose change forces a new wait, even if the condition was met when the plan was
+	// made. Otherwise a gate that is already met only orders the changes before and after it.
 	Again []plan.ID
 	Check func(ctx context.Context, c *cluster.Client) error
 	// Anew returns the check to use if the cluster could not be observed when the plan was made: the state
@@ -33,7 +33,7 @@ type Gate struct {
 // GateID returns the ID of a gate.
 func GateID(name string) plan.ID { return plan.NewID(plan.ClusterHost, "ready", name) }
 
-// Item returns the condition as met.
+// Item returns the plan item, whose wanted state is that the condition is met.
 func (g Gate) Item() plan.Item {
 	return plan.Item{ID: GateID(g.Name), Needs: g.Needs, Reflects: g.Again, Want: plan.State{"met": "yes"}, Condition: true}
 }
@@ -106,7 +106,7 @@ func (s Step) Item() plan.Item {
 	return plan.Item{ID: s.ID, Needs: s.Needs, Want: s.Want, Content: s.Content, Condition: s.Condition, Serial: s.Serial}
 }
 
-// Scope returns what Look reads on the host.
+// Scope returns what ReadState needs from the host.
 func (s Step) Scope() facts.Scope { return s.Reads }
 
 // ChangesNothing reports whether the step leaves the host unchanged.

@@ -9,8 +9,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 )
 
-// InlineProbe is a probe of a host that is appended to the last command of a change. A separate command
-// would double the number of SSH round trips.
+// InlineProbe is a probe (a read-only script that reports a host's state) appended to the last command of a
+// change, to verify the result. Running it separately would double the number of SSH round trips.
 type InlineProbe struct {
 	// Script is the probe.
 	Script string
@@ -46,7 +46,7 @@ func (w Env) WriteLast(ctx context.Context, h host.Writer, files ...host.File) e
 	return err
 }
 
-// DiscardProbe discards the result of the probe, because the change goes on after Last.
+// DiscardProbe discards the probe's output. Call it if the change continues after RunLast or WriteLast.
 func (w Env) DiscardProbe() {
 	if w.InlineProbe != nil {
 		w.InlineProbe.Output = nil

@@ -25,8 +25,8 @@ type Object struct {
 	Object *unstructured.Unstructured
 	Needs  []plan.ID
 	At     *diag.Range
-	// Complete returns a copy of the object with fields of the existing object that must stay. It
-	// may be nil. It must not write.
+	// Complete, if not nil, returns a copy of obj with those fields of the live object that must be preserved.
+	// It must not write to the API.
 	Complete func(ctx context.Context, api *kube.Client, obj *unstructured.Unstructured) (*unstructured.Unstructured, error)
 	// Leave means that an existing object is accepted, whatever its fields are.
 	Leave bool

@@ -14,8 +14,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Packages are the OS packages that a host needs. Each is recognized by one of its programs. They
-// are one resource, because apt and dnf allow only one installation at a time.
+// Packages is the resource for the OS packages that a host needs. A package counts as installed if its command
+// exists. All packages form one resource, because apt and dnf allow only one installation at a time.
 type Packages struct {
 	Host     string
 	Packages []ospackage.Package
@@ -25,7 +25,7 @@ type Packages struct {
 // PackagesID returns the ID of a host's packages.
 func PackagesID(hostname string) plan.ID { return plan.NewID(hostname, "packages", "os") }
 
-// Item returns each package as installed.
+// Item returns the plan item, whose wanted state is that every package is installed.
 func (p Packages) Item() plan.Item {
 	want := plan.State{}
 	for _, k := range p.Packages {

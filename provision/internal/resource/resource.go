@@ -16,7 +16,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Resource is one thing that drover manages.
+// Resource is something whose state drover observes and changes, such as a file, a systemd unit or an API
+// object.
 type Resource interface {
 	// Item returns the wanted state for the plan. It is pure.
 	Item() plan.Item
@@ -53,21 +54,22 @@ type Disruptable interface {
 	OutOfService(before plan.State) bool
 }
 
-// RampsUp reports whether several hosts may have a resource changed at once after the first one succeeded.
+// RampsUp reports whether r may be changed on several hosts at once after it has succeeded on the first host.
 func RampsUp(r Resource) bool {
 	u, ok := r.(interface{ RampsUp() bool })
 	return ok && u.RampsUp()
 }
 
-// InTurn reports whether an input that only one unit reads is changed in the turn of that unit, when no other
-// host is changed. Members of a quorum need each other to start, also with new certificates: their files, but not
-// their programs, are written to all hosts at once.
+// InTurn reports whether, in a rolling change, an input that only this systemd unit reads is written only when
+// the rollout reaches the unit's host. That is always so for binaries. Other files of quorum members are
+// written to all hosts at once, because the members need each other to start, and so all need their new
+// certificates.
 func InTurn(unit, input Resource) bool {
 	_, program := input.(Artifact)
 	return program || RampsUp(unit)
 }
 
-// write writes the files of a single Written resource.
+// write writes the files of a single FileSet.
 func write(ctx context.Context, w Env, r FileSet, c plan.Change) error {
 	files, err := r.Files(c)
 	if err != nil {
@@ -80,7 +82,7 @@ func write(ctx context.Context, w Env, r FileSet, c plan.Change) error {
 	return h.WriteFiles(ctx, files)
 }
 
-// Observation is the input of an observation.
+// Observation is the input of Resource.Observe: the facts collected from each host, and access to the cluster.
 type Observation struct {
 	Hosts map[string]facts.Snapshot
 	// Cluster is a client of the cluster. It returns ErrNoCluster while there is none.

@@ -6,7 +6,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Set holds resources with their items, which take time to compute. The zero value is empty.
+// Set is a list of resources that caches the result of each one's Item method, which is expensive to compute.
+// The zero value is empty.
 type Set struct {
 	Resources []Resource
 	Items     []plan.Item // in the same order
@@ -14,7 +15,7 @@ type Set struct {
 	Known map[plan.ID]plan.State
 }
 
-// With returns a set that has more resources.
+// With returns a copy of the set with rs appended.
 func (s Set) With(rs ...Resource) Set {
 	if len(rs) == 0 {
 		return s

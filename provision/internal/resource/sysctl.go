@@ -11,7 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Sysctls are kernel settings as they are in effect. A File makes them persistent.
+// Sysctls is the resource for the sysctl values of a host's running kernel. A separate File makes them
+// persistent.
 type Sysctls struct {
 	Host   string
 	Values map[string]string

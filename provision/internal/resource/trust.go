@@ -12,11 +12,12 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// clusterOwn stands for the cluster's own certificates and keys in a plan. A plan that is made before
-// they exist thereby equals one that is made afterwards.
+// clusterOwn is the placeholder for the cluster's own certificates and keys in a plan. It makes a plan the
+// same before and after they are generated.
 const clusterOwn = "the cluster's"
 
-// Shared is a file of the cluster's trust bundle on a host.
+// Shared is the resource for a host's copy of one file of the trust bundle: the CA certificates and keys that
+// are the same throughout the cluster.
 type Shared struct {
 	Host   string
 	File   pki.File
@@ -24,7 +25,7 @@ type Shared struct {
 	Needs  []plan.ID
 }
 
-// Item returns the file with the cluster's content.
+// Item returns the plan item, with the placeholder clusterOwn as the wanted content.
 func (s Shared) Item() plan.Item {
 	return plan.Item{ID: FileID(s.Host, s.File.Path), Needs: s.Needs, Want: plan.State{
 		"content": clusterOwn, "mode": modeText(s.File.Mode), "owner": ownerText(s.File.Owner),
@@ -34,7 +35,7 @@ func (s Shared) Item() plan.Item {
 // Scope returns the path of the file.
 func (s Shared) Scope() facts.Scope { return facts.Scope{Paths: []string{s.File.Path}} }
 
-// Observe returns whether the file has the cluster's content.
+// Observe returns the state of the file, including whether its content matches the bundle.
 func (s Shared) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	snap, err := seen.snapshot(FileID(s.Host, s.File.Path))
 	if err != nil {

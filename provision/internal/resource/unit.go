@@ -22,7 +22,8 @@ import (
 // begins with begunPrefix.
 const StartedDir = "/var/lib/drover/started"
 
-// Unit is a systemd service that must be enabled, run, and have read its current inputs.
+// Unit is a systemd service that must be enabled and running with its current inputs: the files and binaries
+// that it reads at startup.
 type Unit struct {
 	Host     string
 	Name     string // "kubelet.service"
@@ -34,8 +35,8 @@ type Unit struct {
 	// Verb is the systemctl command after which a running unit uses its new inputs. Empty means
 	// restart.
 	Verb string
-	// CheckDisruption is called before an existing unit is changed. An error says why the service cannot do
-	// without this unit now. nil means that every change is allowed.
+	// CheckDisruption, if not nil, is called before an existing unit is changed. It returns an error if the
+	// cluster cannot tolerate an outage of this unit now.
 	CheckDisruption func(ctx context.Context, w Env) error
 	// Ready is called before a start and returns a check that is repeated after the start until it
 	// succeeds. The check can thus compare the state before and after the start. nil means no
@@ -54,7 +55,7 @@ type Unit struct {
 	inputs unitInputs // replaces Inputs after WithDigest
 }
 
-// unitInputs is all that a unit needs to know of its inputs.
+// unitInputs is the compact form of Unit.Inputs.
 type unitInputs struct {
 	digest string
 	ids    []plan.ID
@@ -132,7 +133,7 @@ func (u Unit) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	return s, nil
 }
 
-// CanDisrupt returns an error if the service cannot do without the unit now.
+// CanDisrupt returns an error if the cluster cannot tolerate an outage of the unit now.
 func (u Unit) CanDisrupt(ctx context.Context, w Env) error {
 	if u.CheckDisruption == nil {
 		return nil
@@ -207,8 +208,8 @@ func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 			return err
 		}
 	}
-	// The unit is not restarted if an earlier run did so and it is ready by now. If it does not become
-	// ready, it is restarted after all.
+	// If an earlier run already restarted the unit, the first pass only waits for it to become ready. If that
+	// fails, a second pass restarts it.
 	for keep := u.mayBeBegun(w, c); ; keep = false {
 		var ready func(context.Context) error
 		if u.Ready != nil {
@@ -224,7 +225,7 @@ func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 		}
 		w.DiscardProbe()
 		patience := limit
-		if printed == startKept { // it has had time before, and a run with a deadline must get to the restart
+		if printed == startKept { // started by an earlier run: wait less, to leave time for a restart
 			patience = limit / keptShare
 		}
 		err = u.waitUntilUp(ctx, w, h, c.Action, ready, patience)
@@ -238,7 +239,7 @@ func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 			return err
 		}
 	}
-	if u.mayGoBack(c.Action) { // before the record: a run that is killed in between would leave the way back open
+	if u.mayGoBack(c.Action) { // drop the rollback links first, so that a recorded start never leaves any
 		if err := (rollback{u}).keep(ctx, w); err != nil {
 			return err
 		}
@@ -249,11 +250,11 @@ func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 	})
 }
 
-// keptShare is the part of a unit's limit that a start of an earlier run gets to become ready.
+// keptShare divides the readiness timeout of a unit that an earlier run has already started.
 const keptShare = 4
 
-// startScript returns the script that starts or restarts the unit. With keep, it does not restart a
-// unit that was begun with the wanted inputs.
+// startScript returns the script that starts or restarts the unit. If keep is set, the script does not restart
+// a unit that an earlier run started with the wanted inputs.
 func (u Unit) startScript(c plan.Change, keep bool) string {
 	before, after := u.noteBegun(c, keep)
 	// A daemon-reload takes most of a second. It is only run if systemd asks for it, or still
@@ -296,8 +297,8 @@ func (u Unit) checkedLater(a plan.Action) bool { return u.Ready != nil || u.minU
 // than the requests of a readiness check.
 const queryInterval = time.Second
 
-// minUptime returns how long the unit must run after a change. A new unit need not, because others
-// wait for it.
+// minUptime returns how long the unit must run after a change. It is 0 for a new unit, to not delay
+// dependents.
 func (u Unit) minUptime(a plan.Action) time.Duration {
 	switch {
 	case a == plan.Create:

@@ -10,11 +10,12 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// An upgrade installs all releases first, without switching to them. Then, host by host, it switches a
-// program's link and restarts its unit. Next to the link "current" there is the link "previous" to the version
-// that was in use, until the new one has run. A unit that does not run with the new version switches back.
+// This file upgrades programs and rolls them back. An upgrade first unpacks all new releases next to the
+// versions in use. Then, host by host, it repoints a program's "current" symlink and restarts its unit. A
+// "previous" symlink points to the old version until the new one has run successfully. If the unit fails with
+// the new version, the program is switched back.
 
-// Release is the file of an artifact, installed next to the version in use.
+// Release is a new version of an Artifact that is staged: unpacked on the host, but not yet in use.
 type Release struct{ Artifact }
 
 // ReleaseID returns the ID of a component's new release on a host.
@@ -41,8 +42,8 @@ func (r Release) Observe(_ context.Context, seen Observation) (plan.State, error
 	return r.state(snap, r.Version), nil
 }
 
-// Apply downloads or receives the file, verifies and unpacks it. It runs the program once: one that this host
-// cannot run fails before the version in use is stopped. Versions before the one in use are deleted.
+// Apply fetches, verifies and unpacks the release. It runs the program once, so that a binary that cannot run
+// on this host fails before the version in use is stopped. It also deletes versions that are no longer needed.
 func (r Release) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	h, err := w.Host(r.Host)
 	if err != nil {
@@ -51,7 +52,7 @@ func (r Release) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	return r.fetch(ctx, w, h, r.trialScript(), r.stagedScript())
 }
 
-// trialScript returns the lines that run the program before its directory gets its name.
+// trialScript returns the shell lines that test-run the program before its directory is renamed into place.
 func (r Release) trialScript() string {
 	return fmt.Sprintf(`for program in ./%[1]s ./bin/%[1]s; do
   if [ -x $program ]; then $program --version >/dev/null; fi
@@ -59,7 +60,8 @@ done
 `, host.Quote(r.Component))
 }
 
-// stagedScript returns the lines that follow the installation. The versions that "current" and "previous" lead to stay.
+// stagedScript returns the shell lines that run after unpacking. They delete all versions except the new one
+// and the targets of "current" and "previous".
 func (r Release) stagedScript() string {
 	return fmt.Sprintf(`sync -f .
 used=$(readlink current)
@@ -70,9 +72,9 @@ for record in */record.drover; do
 done`, host.Quote(r.Version))
 }
 
-// switchScript returns the script that switches to a staged version. If a unit runs the program, the script
-// remembers the version in use, unless an interrupted upgrade has left one before that: it is the last that has run.
-// runc and the CNI plugins are started anew for each container.
+// switchScript returns the script that points "current" to a staged version and "previous" to the old one. An
+// existing "previous" from an interrupted upgrade is kept, because it is the last version known to work. runc
+// and the CNI plugins get no "previous": they have no unit, and are executed anew for each container.
 func (a Artifact) switchScript() string {
 	remember := "if [ ! -e previous ]; then\n" + link("previous", `"$was"`) + "\nfi"
 	if a.Component == "runc" || a.Component == "cni-plugins" {
@@ -101,11 +103,11 @@ func (u Unit) programs() (names []string) {
 	return names
 }
 
-// upgradedUptime is how long a unit must run with a new version, at least. For systemd some programs run as soon
-// as they were executed, also those that exit at once.
+// upgradedUptime is the minimum time that a unit must run with a new version. systemd reports some services as
+// active as soon as they are executed, even if they exit immediately.
 const upgradedUptime = 5 * time.Second
 
-// mayGoBack reports whether a change of the unit may start it with new versions of its programs.
+// mayGoBack reports whether a failed start can be rolled back: an existing unit's programs are being upgraded.
 func (u Unit) mayGoBack(a plan.Action) bool {
 	return u.Upgraded && a != plan.Create && len(u.programs()) > 0
 }
@@ -134,7 +136,7 @@ func (r rollback) switchBack(ctx context.Context, w Env, c plan.Change, failed e
 	if err != nil || ctx.Err() != nil || host.Lost(failed) {
 		return failed
 	}
-	logged := r.Evidence(ctx, w) // by the new version
+	logged := r.Evidence(ctx, w) // collect the new version's logs before switching back
 	back, err := r.runPrevious(ctx, w, h, c)
 	switch {
 	case back == "" && err == nil:

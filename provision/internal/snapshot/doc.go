@@ -1,3 +1,4 @@
-// Package snapshot takes etcd snapshots on a master, whose member must be part of a quorum. Each snapshot is verified before it
-// is renamed into place, and only root can read it. Old snapshots are pruned. The data leaves the master only through Copy.
+// Package snapshot takes etcd snapshots on a master, whose etcd member must be part of a quorum. Each snapshot
+// is verified before it is renamed into place, and only root can read it. Old snapshots are pruned. The data
+// leaves the master only through Copy.
 package snapshot

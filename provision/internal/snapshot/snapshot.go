@@ -18,7 +18,8 @@ import (
 // Dir is where masters keep snapshots.
 const Dir = "/var/lib/drover/etcd-snapshots"
 
-// Retention: a master keeps the newest Keep snapshots, and the first one of each of the last KeepDays days that have any.
+// A master retains the newest Keep snapshots, plus the day's first snapshot for the last KeepDays days on
+// which any was taken.
 const (
 	Keep     = 5
 	KeepDays = 14
@@ -44,7 +45,7 @@ func (t Taken) String() string {
 //go:embed snapshot.sh
 var script string
 
-// limit is how long a snapshot may take: gigabytes, on a disk that etcd uses as well.
+// limit is the timeout of a snapshot, which may write gigabytes to a disk that etcd is also using.
 const limit = 10 * time.Minute
 
 // layout holds the paths and the etcd endpoint on a master.

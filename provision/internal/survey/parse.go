@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// sections returns the sections that the script always prints.
+// sections returns the names of the output sections that the survey script, survey.sh, always prints.
 func sections() []string {
 	return []string{
 		"begin", "os", "machine", "sudo", "resolv", "resolves", "listeners", "disks", "readonly", "commands", "lacks", "features", "cgroup",
@@ -107,7 +107,7 @@ func (p *parser) section(name, body string) (err error) {
 			p.Features[k] = Answer(v)
 		}
 	case "cgroup":
-		p.Cgroup, _ = strconv.Atoi(strings.TrimSpace(body)) // 0, which is unknown, where none is mounted
+		p.Cgroup, _ = strconv.Atoi(strings.TrimSpace(body)) // 0 (unknown) if no cgroup file system is mounted
 	case "ours":
 		for _, u := range strings.Fields(body) {
 			p.ours[u] = true

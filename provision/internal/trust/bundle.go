@@ -18,7 +18,7 @@ import (
 type Bundle struct {
 	authorities map[pki.CAName]pki.Authority
 	shared      map[string][]byte // by path on a master
-	digests     map[string]string // from the seal file, by path; only in a bundle without keys
+	digests     map[string]string // by path, from the masters' digest list (see Seal); only set without keys
 	signed      map[pki.CAName]clientCert
 }
 

@@ -78,7 +78,8 @@ func publicFiles() []pki.File {
 
 func signature(ca pki.CAName) string { return "signature-of-" + string(ca) }
 
-// Parse reads what Script printed: a bundle without keys.
+// Parse parses the output of Script into a bundle without private keys. The keys' digests come from the seal,
+// a file on the master that lists them. If that file is missing, Parse returns ErrUnsealed.
 func (r *Request) Parse(out []byte) (*Bundle, error) {
 	b, err := parseFiles(out, publicFiles())
 	if err != nil {

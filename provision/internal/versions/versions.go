@@ -35,10 +35,11 @@ type component struct {
 	name    string // its name in an inventory, and in the file
 	version *string
 	written bool
-	// program is the directory of a component that is installed on hosts: a link there names
-	// the version in use.
+	// program is the install directory of a component that runs from binaries on the hosts. Its "current"
+	// symlink names the version in use. It is empty for components that run from images.
 	program string
-	// early is the version of clusters that have no file yet. It never changes.
+	// early is the version assumed for a cluster that has no record of this component's version. Never change
+	// it.
 	early string
 	// upgraded means that only `drover upgrade` changes the version; apply changes that of others.
 	upgraded bool
@@ -69,12 +70,12 @@ func Text(c *inventory.Cluster) string {
 	return b.String()
 }
 
-// Command says which versions a command may change.
+// Command describes which versions the running drover command may change.
 type Command struct {
-	// Upgrades means that it installs the versions that the inventory sets. Other commands leave each
-	// host on its version.
+	// Upgrades means that the command installs the inventory's versions. Otherwise each host keeps its
+	// version.
 	Upgrades bool
-	// SomeHosts means that it is limited to some hosts, and therefore does not change cluster-wide images.
+	// SomeHosts means that the command is limited to some hosts, and so must not change cluster-wide images.
 	SomeHosts bool
 }
 
@@ -150,14 +151,15 @@ func membersOf(c *inventory.Cluster, seen map[string]facts.Snapshot) (members []
 	return members
 }
 
-// IsMember reports whether a host belongs to the cluster, by its membership file.
+// IsMember reports whether a host belongs to the cluster, according to the membership file that drover wrote
+// there.
 func IsMember(c *inventory.Cluster, host facts.Snapshot) bool {
 	text, noted := host.Texts[membership.Path]
 	return noted && membership.Parse(text).Cluster == c.Name
 }
 
-// Installed returns the version of a program that a host has, by the name of the program's directory, and the
-// digest of its release. Both are empty if it has none.
+// Installed returns the version and the release digest of a program on a host. program is the name of its
+// install directory. Both results are empty if it is not installed.
 func Installed(host facts.Snapshot, program string) (version, digest string) {
 	dir := resource.OptDir + "/" + program
 	version = host.Files[dir+"/current"].Link
@@ -165,8 +167,8 @@ func Installed(host facts.Snapshot, program string) (version, digest string) {
 	return version, digest
 }
 
-// Interrupted reports whether an upgrade of a host was interrupted between the switch of a program to another version
-// and its first run with that.
+// Interrupted reports whether an upgrade on the host stopped after switching a program to a new version, but
+// before that version ran successfully.
 func Interrupted(c *inventory.Cluster, host facts.Snapshot) bool {
 	return slices.ContainsFunc(slices.Concat(artifact.NodeReleases(c), artifact.MasterReleases(c)), func(r artifact.Release) bool {
 		_, left := host.Files[resource.OptDir+"/"+r.Component+"/previous"]
@@ -206,7 +208,7 @@ func others(members []facts.Snapshot, part component, wanted string) (all []stri
 	return slices.Compact(all)
 }
 
-// most returns the version that most members have, and another one if as many have that.
+// most returns the version that most members have. If there is a tie, other is the competing version.
 func most(members []facts.Snapshot, part component) (version, other string) {
 	count := map[string]int{}
 	for _, m := range members {

@@ -25,8 +25,9 @@ func SnapshotID(master string) plan.ID {
 	return plan.NewID(plan.ClusterHost, "etcd-snapshot", "before "+master)
 }
 
-// Snapshot takes a snapshot of etcd before its membership changes. Members for which but returns
-// true do not store it, because they are about to be removed.
+// Snapshot returns the step that takes an etcd snapshot before a membership change. before names the master
+// that joins or leaves. The predicate but excludes members from storing the snapshot, because they are about
+// to be removed.
 func Snapshot(before string, now func() time.Time, but func(etcd.Member) bool, needs ...plan.ID) resource.Step {
 	var taken bool // true once this run has taken it
 	want := plan.State{"snapshot": "verified"}
@@ -95,14 +96,14 @@ func voters(ctx context.Context, access *cluster.Client, but func(etcd.Member) b
 type Removal struct {
 	ID     plan.ID
 	Member etcd.Member
-	What   string // the member as the plan shows it
+	What   string // describes the member in the plan
 	// NotLeaders are members that must not become the leader, because they are removed too.
 	NotLeaders []uint64
-	// Serial is the Serial of the item.
+	// Serial names the group of steps that run one at a time; see plan.Item.Serial.
 	Serial string
 }
 
-// Gone removes the member. If it is the leader, the leadership is moved first.
+// Gone returns the step that removes the member. If the member is the leader, leadership is transferred first.
 func (r Removal) Gone(needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: r.ID, Needs: needs, Serial: r.Serial,

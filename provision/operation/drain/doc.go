@@ -1,3 +1,3 @@
-// Package drain takes nodes out of service for a while, and returns them to it. That changes objects in
-// the API and no host.
+// Package drain implements the cordon, drain and uncordon operations on nodes. They change only Kubernetes API
+// objects, and nothing on the hosts.
 package drain

@@ -20,7 +20,7 @@ type Cordon struct{ Nodes []string }
 // has withdrawn them.
 type Uncordon struct{ Nodes []string }
 
-// Scope returns the masters, through which the API is reached, and asks for the pods.
+// Scope returns the masters, through which the API is reached, and requests that the cluster's pods be listed.
 func (Drain) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	return observed.Scope{Hosts: c.KubeMasters, Workloads: true}
 }
@@ -35,7 +35,8 @@ func (Uncordon) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	return observed.Scope{Hosts: c.KubeMasters}
 }
 
-// Plan refuses nodes that the cluster does not have, and pods that would be lost or cannot be moved.
+// Plan returns the steps that cordon and drain each node. An unknown node is an error. Pods that would be lost
+// or cannot be evicted are reported as problems.
 func (o Drain) Plan(in operation.Input) (*operation.Proposal, error) {
 	if err := in.Observed.RequireNodes(o.Nodes...); err != nil {
 		return nil, err
@@ -52,7 +53,7 @@ func (o Drain) Plan(in operation.Input) (*operation.Proposal, error) {
 	return p, nil
 }
 
-// Plan refuses nodes that the cluster does not have.
+// Plan returns the steps that cordon the nodes. An unknown node is an error.
 func (o Cordon) Plan(in operation.Input) (*operation.Proposal, error) {
 	p := &operation.Proposal{}
 	for _, name := range o.Nodes {
@@ -61,7 +62,7 @@ func (o Cordon) Plan(in operation.Input) (*operation.Proposal, error) {
 	return p, in.Observed.RequireNodes(o.Nodes...)
 }
 
-// Plan refuses nodes that the cluster does not have.
+// Plan returns the steps that put the nodes back in service. An unknown node is an error.
 func (o Uncordon) Plan(in operation.Input) (*operation.Proposal, error) {
 	p := &operation.Proposal{}
 	for _, name := range o.Nodes {

@@ -9,16 +9,15 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// disruption returns the reasons not to take the nodes out of service that are known in advance. Each
-// names the flag that permits it, if there is one. room checks that the pods of the live nodes fit
-// elsewhere.
+// disruption returns the foreseeable problems with taking the nodes out of service. Each problem names the
+// flag that overrides it, if there is one. room checks that the pods of the live nodes fit elsewhere.
 func (r *removing) disruption(room func(alive []string) diag.Problems) diag.Problems {
 	out, alive := r.unreachable()
 	return slices.Concat(out, room(alive), r.Drain.Check(r.in.Observed.API.Load, alive...))
 }
 
-// unreachable returns the problems of nodes with unreachable hosts, and the nodes that are alive. Only the
-// pods of those can be evicted.
+// unreachable returns the problems caused by unreachable hosts, and the names of the live nodes: those that
+// drover can reach or whose kubelet sends heartbeats. Pods can only be evicted from live nodes.
 func (r *removing) unreachable() (out diag.Problems, alive []string) {
 	load := r.in.Observed.API.Load
 	for _, n := range r.p.Leaving {
@@ -53,7 +52,7 @@ func stillRunning(name string, why error) string {
 }
 
 // noRoom returns a problem if the pods of the nodes do not fit elsewhere, or if no node would be left to
-// announce the services.
+// announce the Service routes over BGP.
 func (r *removing) noRoom(names []string) diag.Problems {
 	if r.WithoutRoom {
 		return nil

@@ -24,8 +24,8 @@ import (
 type Options struct {
 	Names []string
 	Drain operation.DrainOptions
-	// Unreachable permits the removal of nodes whose hosts cannot be reached, WithoutRoom of nodes whose
-	// pods do not fit elsewhere.
+	// Unreachable permits removing nodes whose hosts cannot be reached. WithoutRoom permits removing nodes
+	// whose pods do not fit elsewhere.
 	Unreachable, WithoutRoom bool
 }
 
@@ -38,8 +38,8 @@ type Prune struct{ Options }
 // Replace replaces the machines of kube-nodes with new, empty ones.
 type Replace struct {
 	Options
-	// InWaves accepts nodes whose pods do not all fit elsewhere at once. The caller then only shows this
-	// plan, and replaces the nodes one wave at a time.
+	// InWaves accepts nodes whose pods do not all fit elsewhere at once. The caller then only displays this
+	// plan, and replaces the nodes in successive groups (waves) that do fit.
 	InWaves bool
 }
 
@@ -157,7 +157,7 @@ func newRemoving(in operation.Input, o Options) *removing {
 	}
 }
 
-// find finds the machines, in the inventory and in the cluster.
+// find looks up the machines to remove in the inventory and the cluster, and adds them to the proposal.
 func (r *removing) find() error {
 	if err := r.in.Observed.API.NodesErr; err != nil {
 		return err

@@ -2,14 +2,14 @@ package remove
 
 import "slices"
 
-// waves splits the nodes to replace into groups whose pods fit on the other nodes. There is a single group
-// if all fit at once, with --without-room, or if one node does not fit even alone. In the last case the
-// plan has a problem and nothing is started.
+// waves splits the nodes to replace into groups that are drained one after the other, such that each group's
+// pods fit on the remaining nodes. It returns a single group if all pods fit at once, if --without-room is
+// set, or if even one node's pods do not fit. In the last case the plan reports a problem and is not run.
 func (r *removing) waves() [][]string {
 	if len(r.Names) < 2 {
 		return nil
 	}
-	if r.fits(r.Names) { // the usual case, for the cost of one placement
+	if r.fits(r.Names) { // the usual case, which needs only one scheduling simulation
 		return [][]string{r.Names}
 	}
 	return waves(r.Names, r.fits)

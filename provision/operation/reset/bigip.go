@@ -13,7 +13,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// forgetNeighbors removes the cluster from the BIG-IPs that drover configures.
+// forgetNeighbors adds the steps that remove the cluster's BGP configuration from the BIG-IPs that drover
+// manages.
 func (r *resetting) forgetNeighbors(needs []plan.ID) {
 	for _, f5 := range r.in.Cluster.BigIPs {
 		if f5.Manage != inventory.ManageSSH {
@@ -26,7 +27,7 @@ func (r *resetting) forgetNeighbors(needs []plan.ID) {
 		peering := bgp.New(r.in.Cluster, f5)
 		peering.UID = r.in.Observed.UID
 		if _, err := bgp.Removal(r.in.Observed.Probes[f5.Name].Texts[facts.RunningConfig], peering); err != nil {
-			r.p.Warnings = append(r.p.Warnings, err.Error()) // it may be another cluster's
+			r.p.Warnings = append(r.p.Warnings, err.Error()) // the configuration may belong to another cluster
 			continue
 		}
 		r.p.Add(neighborsRemoved(peering, f5.Name, needs))

@@ -11,9 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 )
 
-// workloads returns a problem if user workloads run on the hosts, or may. If the API does not answer,
-// hosts without containers count as free of workloads, so that an interrupted reset can continue without
-// the API.
+// workloads returns a problem if user workloads are, or might be, running on the hosts to reset. If the API
+// does not answer, hosts without containers count as free of workloads, so that an interrupted reset can
+// continue.
 func (r *resetting) workloads() diag.Problems {
 	var p diag.Problem
 	api, busy := r.in.Observed.API, r.busy()
@@ -40,7 +40,7 @@ func (r *resetting) workloads() diag.Problems {
 	return diag.Problems{p}
 }
 
-// busy lists the hosts on which containers run, each with their number.
+// busy lists the hosts that have running containers, each with its container count.
 func (r *resetting) busy() (names []string) {
 	for _, n := range slices.Concat(r.masters, r.nodes) {
 		containers := 0

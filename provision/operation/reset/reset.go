@@ -16,9 +16,10 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Operation resets hosts, or all of them with their cluster. It needs neither an API nor etcd for that.
+// Operation implements `drover reset`: it uninstalls drover's components from the given hosts, or from all
+// hosts, which destroys the cluster. A full reset needs neither a working API server nor etcd.
 type Operation struct {
-	Hosts         []string // none: all
+	Hosts         []string // empty means all hosts
 	WithBackups   bool     // also delete etcd snapshots and the API audit log
 	WithWorkloads bool     // reset the hosts even if workloads run on them
 }
@@ -71,7 +72,7 @@ type resetting struct {
 	nodes, masters []removal.Node
 }
 
-// find finds the hosts that were reached, and refuses those of another cluster.
+// find collects the reachable hosts to reset. It returns an error if one belongs to another cluster.
 func (r *resetting) find() error {
 	r.p.Unreachable = map[string]error{}
 	r.p.Wanted.Known = map[plan.ID]plan.State{}
@@ -109,8 +110,8 @@ func (r *resetting) find() error {
 // isBare reports whether nothing of drover's is on a host.
 func (r *resetting) isBare(name string) bool { return len(r.in.Observed.Made[name].Traces) == 0 }
 
-// warnOfUnlisted warns of nodes that lose their cluster and stay as they are, because the inventory does not
-// list them.
+// warnOfUnlisted warns about nodes that the inventory does not list. They are not reset, although their
+// cluster is destroyed.
 func (r *resetting) warnOfUnlisted() {
 	api := r.in.Observed.API
 	if api.Err == nil && api.NodesErr != nil && r.in.Observed.Phase == identity.Existing {
@@ -124,8 +125,8 @@ func (r *resetting) warnOfUnlisted() {
 	}
 }
 
-// reset adds the steps of one host, and returns the last. etcd describes etcd without the masters, for the
-// plan.
+// reset adds the steps for one host, and returns the ID of the last. etcd is the text that the plan shows
+// about the etcd cluster that remains.
 func (r *resetting) reset(n removal.Node, etcd string, needs []plan.ID) plan.ID {
 	add := func(s resource.Resource) plan.ID {
 		r.p.Add(s)
@@ -149,8 +150,8 @@ func (r *resetting) reset(n removal.Node, etcd string, needs []plan.ID) plan.ID 
 	return last
 }
 
-// stateOf returns what the plan shows of the things found on a host. The files of the lock change with
-// each run, so they are only shown if nothing else is left.
+// stateOf summarizes for the plan what drover has left on a host. The files of drover's cluster lock change
+// with each run, so they are only shown if nothing else is left.
 func stateOf(traces []reset.Trace) plan.State {
 	state := reset.State(traces)
 	if len(state) > 1 {

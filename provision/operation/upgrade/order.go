@@ -15,9 +15,10 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// The order of an upgrade: all releases are installed on all hosts before anything stops. Then etcd is upgraded on
-// all masters, then the API servers, then the controller managers and schedulers. What runs on every host follows,
-// host by host: the first one alone, then in waves. What runs in pods comes last.
+// This file orders an upgrade. The new releases are unpacked on all hosts before anything is stopped. Then
+// etcd is upgraded on all masters, then the API servers, then the controller managers and schedulers. The node
+// components follow in waves (groups of hosts that double in size), each ending with a gate: a step that waits
+// until the nodes are Ready. Deployments and DaemonSets come last.
 
 // parts are the resources that an upgrade puts in order.
 type parts struct {
@@ -56,7 +57,7 @@ func inOrder(p *operation.Proposal, in operation.Input) {
 		Name: "releases", What: "all hosts to have the new releases", Limit: time.Minute,
 		Check: func(context.Context, *cluster.Client) error { return nil },
 	}
-	for _, host := range slices.Concat(first, then) { // a node that is not Ready may have a full disk
+	for _, host := range slices.Concat(first, then) { // skip NotReady nodes, where a full disk could block the upgrade
 		releases.Again = append(releases.Again, parts.releases[host]...)
 	}
 	gates, last := []resource.Resource{releases}, []plan.ID{releases.Item().ID}
@@ -105,9 +106,9 @@ func upgradeNode(host string, earlier map[plan.ID][]plan.ID, last []plan.ID) []p
 	return []plan.ID{runc, cni, containerd, kubelet, proxy}
 }
 
-// split divides the hosts into three groups. First come hosts that have all releases, and hosts with an
-// interrupted upgrade, whose new versions may be broken. Nodes that are not Ready come last, where they
-// block no others: their health says nothing about a new version.
+// split divides the hosts into three groups, in upgrade order. first has the hosts that need no new release,
+// and those with an interrupted upgrade, whose new versions may be broken. then has the other Ready nodes.
+// notReady comes last so that it blocks no other host: the health of these nodes is no test of a new version.
 func (parts parts) split(p *operation.Proposal, in operation.Input) (first, then, notReady []string) {
 	for _, host := range parts.hosts {
 		trouble := in.Observed.Node(host).Trouble

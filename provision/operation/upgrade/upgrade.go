@@ -11,7 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/operation"
 )
 
-// Operation installs the versions that the inventory sets. It makes all else as the inventory says, too.
+// Operation implements `drover upgrade`: it installs the versions that the inventory sets, and also applies
+// the rest of the inventory.
 type Operation struct{}
 
 // Scope returns all hosts.
@@ -21,7 +22,7 @@ func (Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	return s
 }
 
-// Plan returns what the inventory asks for, in the order of an upgrade.
+// Plan returns the inventory's desired state, with dependencies that order it as a rolling upgrade.
 func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	if err := checkPreconditions(in); err != nil {
 		return nil, err
@@ -50,7 +51,7 @@ func checkPreconditions(in operation.Input) error {
 	}
 	for _, m := range in.Cluster.KubeMasters {
 		if versions.Interrupted(in.Cluster, in.Observed.Probes[m.Name]) {
-			return nil // this run finishes that upgrade first, and stops no other member until it is healthy
+			return nil // skip the etcd check: that master is repaired before any other etcd member is stopped
 		}
 	}
 	err := in.Observed.Etcd.Disputed

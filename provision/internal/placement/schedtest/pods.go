@@ -128,8 +128,8 @@ func refused(p *corev1.Pod) bool {
 	return false
 }
 
-// Lose deletes a node with its pods, and submits replacements for the pods in the order that
-// arrange returns.
+// Lose deletes a node and its pods, and submits replacement pods. arrange sets their order by reordering the
+// workload names in place.
 func (r *Round) Lose(ctx context.Context, node string, arrange func([]string)) error {
 	name := r.nodeName(node)
 	if err := r.client.CoreV1().Nodes().Delete(ctx, name, metav1.DeleteOptions{}); err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// Round is a set of nodes and workloads. Nothing of earlier rounds is left. The names of its nodes
-// have a prefix such as "r1-".
+// Round is one test scenario on a Server: nodes and workloads that replace those of the previous scenario. Its
+// node names have a prefix such as "r1-".
 type Round struct {
 	*Server
 	name      string
@@ -28,8 +28,8 @@ type Round struct {
 
 const lastNode = "last"
 
-// Last returns an additional node in each round. It only accepts the pod that shows that the scheduler
-// has seen all nodes.
+// Last returns the sentinel node that is created last in each round. It accepts only one marker pod; once that
+// pod is bound, the scheduler has seen all nodes.
 func Last() placement.Node {
 	return placement.Node{Name: lastNode, Taints: []placement.Taint{{Key: lastNode, Effect: placement.NoSchedule}}, Allocatable: placement.Resources{Pods: 1}}
 }
@@ -75,8 +75,8 @@ func (s *Server) Begin(ctx context.Context, nodes []placement.Node, workloads []
 	return r, r.daemons(ctx, nodes, workloads)
 }
 
-// turn moves the position at which the scheduler starts to look for nodes, because that affects its
-// choice among equal nodes. Each pod that selects a single node without room moves it by one.
+// turn advances the index at which the scheduler starts to scan the nodes, which affects its choice among
+// equal nodes. It submits pods pinned to the full sentinel node, each of which advances the index by one.
 func (r *Round) turn(ctx context.Context, by int) error {
 	for range by {
 		p := r.pod(&placement.Workload{Name: "turn"})
@@ -153,8 +153,8 @@ func (r *Round) addNode(ctx context.Context, n placement.Node) error {
 	return err
 }
 
-// settled waits until the scheduler has seen all nodes. It sees them in the order of their
-// creation, and places a pod on the last one.
+// settled waits until the scheduler has seen all nodes. The scheduler sees them in creation order, so it is
+// enough to wait until it binds a marker pod to the last one.
 func (r *Round) settled(ctx context.Context) error {
 	p := r.pod(&placement.Workload{Name: lastNode, Tolerations: []placement.Toleration{{Key: lastNode, Exists: true}}})
 	p.OwnerReferences = nil

@@ -37,7 +37,7 @@ func Find() (b Binaries, err error) {
 	return b, err
 }
 
-// Start starts the programs in dir. Call Stop in any case.
+// Start starts etcd, the API server and the scheduler, with their files in dir. Call Stop even if it fails.
 func Start(dir string, b Binaries) (*Server, error) {
 	api, err := kubetest.Start(dir, b.etcd, b.apiserver)
 	s := &Server{api: api}
