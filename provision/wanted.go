@@ -109,7 +109,7 @@ func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desi
 // systemd units must be rendered with rollback enabled even if an interrupted run has already switched every
 // program.
 func (w *rendering) isAsAssumed() bool {
-	return !w.Scope.Upgrades && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Nobody() &&
+	return !w.Scope.Upgrades && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Empty() &&
 		!w.Scope.Partial(w.Cluster) && !w.Cluster.Capacity.Reserves() && !versions.Mixed(w.Cluster, w.State.Probes)
 }
 

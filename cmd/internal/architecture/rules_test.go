@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// reporter records a violation. The subject is the package or type that an exception would name.
+// reporter records a violation. The subject is the package, file or type that an exception would name.
 type reporter func(subject string, at token.Pos, message string)
 
 func checkDoc(p pkg, report reporter) {
@@ -142,13 +142,13 @@ func checkWords(p pkg, report reporter) {
 	if within(p.name(), "examples/lab/components") {
 		return // build inputs of the lab's images, in which even a comment is part of a cache key
 	}
-	check := func(at token.Pos, text string) {
-		text = passwdEntry.ReplaceAllString(text, "")
-		if phrase := vague.FindString(strings.Join(strings.Fields(text), " ")); phrase != "" {
-			report(p.name(), at, fmt.Sprintf("contains %q: name the component and what it does", phrase))
+	for i, f := range p.files {
+		check := func(at token.Pos, text string) {
+			text = passwdEntry.ReplaceAllString(text, "")
+			if phrase := vague.FindString(strings.Join(strings.Fields(text), " ")); phrase != "" {
+				report(p.name()+"/"+p.GoFiles[i], at, fmt.Sprintf("contains %q: name the component and what it does", phrase))
+			}
 		}
-	}
-	for _, f := range p.files {
 		for _, comment := range f.Comments {
 			check(comment.Pos(), comment.Text())
 		}

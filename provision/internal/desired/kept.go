@@ -21,8 +21,8 @@ type Kept struct {
 	Unknown bool
 }
 
-// Nobody reports whether all members are in the inventory.
-func (k Kept) Nobody() bool { return len(k.Members) == 0 && !k.Unknown }
+// Empty reports whether all members are in the inventory.
+func (k Kept) Empty() bool { return len(k.Members) == 0 && !k.Unknown }
 
 // Backends returns the API servers that the load balancers of hosts use.
 func (k Kept) Backends(c *inventory.Cluster) []manifests.Backend {
