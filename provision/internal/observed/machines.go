@@ -13,6 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/puppet"
 )
 
@@ -164,6 +165,8 @@ func (e *OtherMachineError) Error() string {
 func (s *State) another(c *inventory.Cluster, h inventory.Host, node kube.NodeState, snap facts.Snapshot) error {
 	match, note := identity.Expected{Cluster: c.Name, UID: s.UID, Name: h.Name, MachineID: node.Machine}.Compare(snap)
 	switch {
+	case match == identity.OtherCluster && note.Cluster == "":
+		return &OtherMachineError{node.Address, "a host whose " + membership.Path + " names no cluster"}
 	case match == identity.OtherCluster || match == identity.OtherHost:
 		return &OtherMachineError{node.Address, fmt.Sprintf("%s of the cluster %q", cmp.Or(note.Host, "a host"), note.Cluster)}
 	case snap.MachineID != "" && snap.MachineID == s.Probes[h.Name].MachineID:
