@@ -1,6 +1,5 @@
-// Command drover-lab turns a drover inventory into real machines on one Linux
-// box: systemd machines, BGP routers, the network between them, and a mirror of
-// all that a cluster installs from.
+// Command drover-lab creates a test environment for a drover inventory on one Linux host: systemd-nspawn
+// machines, BGP routers that stand in for BIG-IPs, their network, and a mirror of the cluster's software.
 package main
 
 import (
@@ -15,7 +14,7 @@ import (
 )
 
 func main() {
-	// On a lab's routers this binary is the BIG-IP's routing shell.
+	// Lab routers run this binary under the name imish, to emulate the BIG-IP's routing shell.
 	if filepath.Base(os.Args[0]) == "imish" {
 		os.Exit(imish.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 	}

@@ -1,5 +1,4 @@
-// Command drover turns machines that Puppet manages into a Kubernetes cluster
-// that fits the network they are on.
+// Command drover installs and maintains Kubernetes over SSH, on Puppet-managed machines behind F5 BIG-IPs.
 package main
 
 import (

@@ -37,7 +37,7 @@ func resultOf(cmd *exec.Cmd, out, errs fmt.Stringer, took time.Duration) Result 
 // Limit is the timeout of a command. It allows for an empty component cache.
 const Limit = 50 * time.Minute
 
-// Command is a program with the suite's directories, not started.
+// Command returns an unstarted command that uses the test suite's working and temporary directories.
 func Command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = append(os.Environ(), "TMPDIR="+TempDir())
@@ -90,13 +90,13 @@ func Start(t testing.TB, program string, args ...string) *Background {
 	ended := make(chan struct{})
 	b := &Background{cmd: Command(context.WithoutCancel(t.Context()), program, args...), started: time.Now(), Ended: ended}
 	b.cmd.Stdout, b.cmd.Stderr = &b.Stdout, &b.Stderr
-	// What a killed command started may hold its output open for long.
+	// Children of a killed command may keep its output pipes open, so do not wait long for them.
 	b.cmd.WaitDelay = 100 * time.Millisecond
 	if err := b.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	go func() {
-		_ = b.cmd.Wait() // the exit code says it
+		_ = b.cmd.Wait() // Result reports the exit code
 		close(ended)
 	}()
 	t.Cleanup(func() {
@@ -109,8 +109,7 @@ func Start(t testing.TB, program string, args ...string) *Background {
 // Signal sends a signal.
 func (b *Background) Signal(signal os.Signal) error { return b.cmd.Process.Signal(signal) }
 
-// After sends a signal once so much time has passed; it reports false when the
-// program was faster.
+// After sends a signal after delay. It returns false if the program exited first.
 func (b *Background) After(delay time.Duration, signal syscall.Signal) bool {
 	select {
 	case <-b.Ended:
@@ -120,13 +119,13 @@ func (b *Background) After(delay time.Duration, signal syscall.Signal) bool {
 	return b.Signal(signal) == nil
 }
 
-// Result waits for the end.
+// Result waits for the program to exit and returns its result.
 func (b *Background) Result() Result {
 	<-b.Ended
 	return resultOf(b.cmd, &b.Stdout, &b.Stderr, time.Since(b.started))
 }
 
-// Output can be read while a program still writes it.
+// Output is a buffer that is safe to read while a program writes to it.
 type Output struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -145,8 +144,7 @@ func (o *Output) String() string {
 	return o.b.String()
 }
 
-// Await polls until the condition holds and fails with its last error when the
-// limit is over.
+// Await polls until condition returns nil. After limit, it fails the test with the last error.
 func Await(t testing.TB, limit time.Duration, what string, condition func() error) {
 	t.Helper()
 	if err := Poll(t.Context(), limit, condition); err != nil {

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Lab is one lab of a suite, driven by the command line.
+// Lab lets a test control one lab (a group of local machines and their network) by running drover-lab.
 type Lab struct {
 	StateDir string
 	Name     string
@@ -25,7 +25,7 @@ func (l Lab) Flags(args ...string) []string {
 	return append([]string{"--state-dir", l.StateDir, "--lab", l.Name}, args...)
 }
 
-// Command is drover-lab, not started.
+// Command returns an unstarted drover-lab command for this lab.
 func (l Lab) Command(ctx context.Context, args ...string) *exec.Cmd {
 	return Command(ctx, os.Getenv("DROVER_LAB"), l.Flags(args...)...)
 }
@@ -58,13 +58,13 @@ func (l Lab) Start(t testing.TB, args ...string) *Background {
 	return Start(t, os.Getenv("DROVER_LAB"), l.Flags(args...)...)
 }
 
-// SSH runs a shell command on a machine, which has to succeed.
+// SSH runs a shell command on a machine and returns its output. An error fails the test.
 func (l Lab) SSH(t testing.TB, machine, script string) string {
 	t.Helper()
 	return strings.TrimSpace(l.Must(t, "ssh", machine, script))
 }
 
-// Try runs a shell command on a machine; for checks of several at once.
+// Try is like SSH, but returns the error, so that it can be called from other goroutines.
 func (l Lab) Try(ctx context.Context, machine, script string) (string, error) {
 	r, err := Execute(l.Command(ctx, "ssh", machine, script))
 	if err == nil && r.Code != 0 {
@@ -73,7 +73,7 @@ func (l Lab) Try(ctx context.Context, machine, script string) (string, error) {
 	return strings.TrimSpace(r.Stdout), err
 }
 
-// Namespace is the name of a party's network namespace.
+// Namespace returns the name of the network namespace of party: a machine or the mirror.
 func (l Lab) Namespace(party string) string { return "drover-lab." + l.Name + "." + party }
 
 // ErrNamespace says that a network namespace could not be entered.
@@ -115,7 +115,8 @@ func enter(namespace string) error {
 	return unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET)
 }
 
-// Components is what `components list -o json` says.
+// Components is the output of `drover-lab components list -o json`. A set is a group of release files and images
+// that are built together.
 type Components struct {
 	Sets []struct {
 		Set       string     `json:"set"`

@@ -58,9 +58,8 @@ func (s Suite) Need(t testing.TB) {
 	}
 }
 
-// Main is for TestMain. It runs the tests in a child process: whatever becomes of
-// it (a panic, a timeout, a signal), this process is there to take the labs down.
-// It returns the exit code.
+// Main is called from TestMain and returns the exit code. It runs the tests in a child process, so that this
+// process can remove the labs even after a panic, a timeout or a signal.
 func (s Suite) Main(m *testing.M) int {
 	flag.Parse()
 	if s.unable() != "" || os.Getenv(workEnv) != "" {
@@ -108,14 +107,13 @@ func (s Suite) supervise() (code int, err error) {
 	return code, err
 }
 
-// runTests runs this binary again, as the child that tests.
+// runTests runs the tests in a child process of the same binary, and returns the exit code.
 func runTests(signals <-chan os.Signal) (int, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return 1, err
 	}
-	// The child goes with this process, even if that is killed; the kernel ties
-	// it to the thread that started it.
+	// Pdeathsig kills the child when the thread that started it exits, so that thread must stay alive.
 	runtime.LockOSThread()
 	cmd := exec.Command(self, os.Args[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
@@ -129,7 +127,8 @@ func runTests(signals <-chan os.Signal) (int, error) {
 	for {
 		select {
 		case told = <-signals:
-			// The tests' own commands get it from a terminal, not from kill.
+			// Forward the signal to the child. Commands that the tests started receive it only if it came from a
+			// terminal.
 			_ = cmd.Process.Signal(told)
 		case err := <-done:
 			var exit *exec.ExitError
@@ -195,11 +194,12 @@ func WorkDir() string { return os.Getenv(workEnv) }
 // TempDir is what the suite's commands find as their TMPDIR.
 func TempDir() string { return filepath.Join(WorkDir(), "tmp") }
 
-// Soak says whether full counts are wanted instead of those that fit into make test.
+// Soak reports whether DROVER_SOAK is set, which selects full iteration counts instead of the reduced ones of
+// `make test`.
 func Soak() bool { return os.Getenv("DROVER_SOAK") != "" }
 
-// Seed is where random choices come from. It is printed, so that a failure can be
-// repeated.
+// Seed returns the random seed: DROVER_SEED, or the current time. It logs the seed, so that a failure can be
+// reproduced.
 func Seed(t testing.TB) int64 {
 	t.Helper()
 	n, err := strconv.ParseInt(os.Getenv("DROVER_SEED"), 10, 64)
@@ -210,8 +210,8 @@ func Seed(t testing.TB) int64 {
 	return n
 }
 
-// InTurn skips a test unless the seed, modulo of, is nth. Slow tests with similar coverage take
-// turns in this way. With DROVER_SOAK all of them run.
+// InTurn skips the test unless seed % of == nth, so that each run executes only one of several slow tests with
+// similar coverage. With DROVER_SOAK all of them run.
 func InTurn(t testing.TB, nth, of int) {
 	t.Helper()
 	if n := Seed(t); !Soak() && int(n%int64(of)) != nth {

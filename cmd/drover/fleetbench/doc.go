@@ -1,7 +1,8 @@
-// Package fleetbench measures the real drover on fleets of simulated hosts
-// (provision/fleettest), and on real sshds, beside a floor: a bare program that
-// connects to the same hosts and runs one command on each. All figures are ratios
-// within one run, or drover's own CPU, memory and round trips, so that a noisy
-// machine moves them little. `make bench` prints them; `make test` runs small
-// fleets, for what must hold at any size.
+// Package fleetbench benchmarks the drover binary against many simulated hosts (provision/fleettest) and against
+// real SSH servers. The baseline, called the floor, is a minimal program that connects to the same hosts and
+// runs one command on each.
+//
+// Results are ratios within one run, or drover's own CPU time, memory and round trips, so other load on the
+// machine affects them little. `make bench` prints them. `make test` uses few hosts and checks the properties
+// that do not depend on their number.
 package fleetbench

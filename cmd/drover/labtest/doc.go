@@ -1,41 +1,39 @@
-// Package labtest holds the lab suites of drover itself: the real binary makes
-// real clusters on the machines of real labs, and is then made to keep them.
-// They run only when the environment names both binaries:
+// Package labtest has drover's end-to-end tests. The drover binary installs and maintains real clusters in labs:
+// groups of local machines that drover-lab creates. These environment variables control the tests:
 //
 //	DROVER       the drover binary; without it every test is skipped
 //	DROVER_LAB   the drover-lab binary; without it every test is skipped
-//	DROVER_SEED  what random choices come from; printed with every run
-//	DROVER_SOAK  set: full counts instead of those that fit into make test
+//	DROVER_SEED  the random seed; printed with every run
+//	DROVER_SOAK  if set, use full iteration counts instead of the reduced ones of `make test`
 //
-// What drover promises, and where it is shown:
+// drover's guarantees, and the tests that cover them:
 //
-//	from bare machines to pods behind BIG-IPs   TestBootstrap, TestThreeMastersTwoNodes
-//	a second apply changes nothing              TestApplyAgainChangesNothing
-//	drift is seen, shown and repaired, alone    TestDrift
-//	a setting restarts only its readers         TestMaxPodsRestartsKubeletsOnly
-//	API servers restart one at a time, unseen   TestThreeMastersTwoNodes
-//	never a second cluster, or a foreign host   TestRefusals, TestThreeMastersTwoNodes
-//	what has no verb is refused, untouched      TestRefusals
-//	a missing fragment takes nothing away       TestThreeMastersTwoNodes
-//	a saved plan is done as it is, or not       TestSavedPlan
-//	every way in that ssh has, and no other     TestWaysIn
-//	by hand: what to enter, and a wait for it   TestManualBigIP
-//	disturbed anywhere, it goes on from there   TestDisturbedApplyGoesOn, TestLargerClusterKilledGoesOn
-//	one apply works at a time                   TestLock
-//	without one master all goes on, apply too   TestThreeMastersTwoNodes
-//	masters come, and each can be replaced      TestMastersGrowAndAreReplaced
-//	no secret is readable by other users        TestSecrets
-//	hosts that reach no mirror are sent it all  TestPortsBetweenHosts/bootstrap by push
-//	ports that hosts do not reach are found     TestPortsBetweenHosts
-//	problems are reported with a fix            TestWrongWorlds
-//	what does not come up says why              TestEvidence
-//	nodes come and go, without any outage       TestNodesComeAndGo
-//	a dead node comes back into nothing         TestNodesComeAndGo
-//	Puppet runs it, feeds it and is left alone  TestPuppet
-//	none of it passes on a broken cluster       TestChecksCanFail
+//	a new cluster serves pods behind BIG-IPs               TestBootstrap, TestThreeMastersTwoNodes
+//	a second apply changes nothing                         TestApplyAgainChangesNothing
+//	drift is reported, and only drift is repaired          TestDrift
+//	a setting restarts only the services that use it       TestMaxPodsRestartsKubeletsOnly
+//	API servers restart one at a time, without an outage   TestThreeMastersTwoNodes
+//	a second cluster or another cluster's host is refused  TestRefusals, TestThreeMastersTwoNodes
+//	unsupported changes are refused without side effects   TestRefusals
+//	a missing inventory file removes nothing               TestThreeMastersTwoNodes
+//	a saved plan is applied exactly, or not at all         TestSavedPlan
+//	logins work in the same ways as with ssh               TestWaysIn
+//	apply prints manual BIG-IP commands and waits          TestManualBigIP
+//	an interrupted apply can be resumed                    TestDisturbedApplyGoesOn, TestLargerClusterKilledGoesOn
+//	only one apply runs at a time                          TestLock
+//	the cluster and apply work with one master down        TestThreeMastersTwoNodes
+//	masters can be added and replaced                      TestMastersGrowAndAreReplaced
+//	no secret is readable by other users                   TestSecrets
+//	files are pushed to hosts that cannot reach a mirror   TestPortsBetweenHosts/bootstrap by push
+//	blocked ports between hosts are detected               TestPortsBetweenHosts
+//	problems are reported with a fix                       TestWrongWorlds
+//	startup failures are reported with their cause         TestEvidence
+//	nodes are added and removed without an outage          TestNodesComeAndGo
+//	a removed dead node cannot rejoin by itself            TestNodesComeAndGo
+//	Puppet can run drover and supply its inventory         TestPuppet
+//	the tests' own checks fail on a broken cluster         TestChecksCanFail
 //
-// A suite has labs of its own (names, networks, a state directory); most tests
-// share one cluster of one master and one node. Those are in files whose names sort
-// first: another test takes that cluster down, and it would be made again. The
-// suite's parent process removes all labs at the end, however the tests ended.
+// The suite has its own lab names, networks and state directory. Most tests share a cluster of one master and
+// one node. Their file names sort first, so that they run before the test that removes this cluster. The suite's
+// parent process removes all labs at the end, even if the tests crash.
 package labtest

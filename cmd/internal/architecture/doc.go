@@ -1,4 +1,4 @@
-// Package architecture has only tests. They check all non-test code of the module against
-// its structural rules: what a package may import, what may print or change an observation,
-// how large a type may grow, and which phrases comments and messages avoid.
+// Package architecture has only tests. They check the module's non-test code against structural rules: which
+// imports are allowed, which packages may print output or modify the observed cluster state, how large a type
+// may be, and which phrases comments and messages must avoid.
 package architecture

@@ -13,6 +13,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
+// This file implements the commands plan, apply, artifacts lock and bgp render.
+
 func planCommand(a *app) *cobra.Command {
 	var format view.Format
 	var out string
@@ -81,8 +83,8 @@ node or master, and what would block it. --replace NAME shows the plan of
 	return c
 }
 
-// fullPlan returns the command that prints the full plan of this invocation. named are plan's flags that name
-// machines.
+// fullPlan returns the command line that prints the full plan of this invocation. named holds formatted flags to
+// include, such as " --prune node-1".
 func (a *app) fullPlan(named string) string { return "drover plan --full" + a.planFlags(named) }
 
 // planFlags returns the flags of this invocation that plan accepts too.

@@ -7,6 +7,9 @@ import (
 	"github.com/droverctl/drover/provision/status"
 )
 
+// This file implements `drover bgp status`, which reports the BGP sessions between Calico's BIRD daemon on each
+// host and the BIG-IPs.
+
 func bgpStatusCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{

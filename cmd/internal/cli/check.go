@@ -43,7 +43,7 @@ inventory, check names it and exits with 2 if something differs, and otherwise w
 	}
 }
 
-// checkName is the only command with a default deadline.
+// checkName is the name of `drover check`, the only command with a default deadline.
 const checkName = "check"
 
 func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.CheckReport, error) {
@@ -60,7 +60,8 @@ func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.C
 	return provision.Check(c.Context(), cluster, o)
 }
 
-// checkCode returns the exit code of a check whose report was printed.
+// checkCode returns the exit code of a check whose report was printed. If another run holds the cluster-wide
+// lock (r.Run) and uses the same inventory (r.Same), the check succeeds. r.Away lists unreachable hosts.
 func checkCode(r provision.CheckReport) error {
 	switch {
 	case r.Run != nil && r.Same:

@@ -133,7 +133,8 @@ SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 	}
 	root.Version = ownBuild().Line()
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.Flags().Bool("version", false, "print drover's version in one line") // cobra's own would take -v as well
+	// cobra's default flag would also reserve -v
+	root.Flags().Bool("version", false, "print drover's version in one line")
 	root.SetIn(a.streams.In)
 	root.SetOut(a.streams.Out)
 	root.SetErr(a.streams.Err)

@@ -7,7 +7,9 @@ import (
 	"strings"
 )
 
-// confirmName asks a question that the operator confirms by typing the cluster's name.
+// confirmName asks a question that the operator confirms by typing the cluster's name. If yes is set, it does
+// not ask. The parameter not begins the error message, as in "not applied", and flag names the flag that skips
+// the question.
 func (a *app) confirmName(ctx context.Context, name string, yes bool, question, not, flag string) error {
 	if yes {
 		return nil

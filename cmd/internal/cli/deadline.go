@@ -22,7 +22,7 @@ const (
 // deadline limits the total duration of a run.
 type deadline struct {
 	limit time.Duration // --deadline; 0 is none
-	grace time.Duration // for running changes after a stop; 0 is the default
+	grace time.Duration // time for running changes to finish after a stop; 0 selects the default
 	over  chan struct{} // closed when Run must stop waiting for the command
 	end   func()        // releases the timers
 }

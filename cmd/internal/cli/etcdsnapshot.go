@@ -9,6 +9,9 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 )
 
+// This file implements `drover etcd snapshot`. The command holds the cluster-wide lock, so that no other drover
+// run changes etcd during the snapshot.
+
 func etcdSnapshotCommand(a *app) *cobra.Command {
 	var format view.Format
 	var out string

@@ -16,7 +16,8 @@ import (
 // pageWidth is the column at which pages of the guide are wrapped. Code is not wrapped.
 const pageWidth = 80
 
-// helpCommand shows a page of the guide, or what a command does.
+// helpCommand returns `drover help`, which shows a page of the embedded manual (package guide) or the help text
+// of a command.
 func helpCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [TOPIC|COMMAND…]",

@@ -15,7 +15,8 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// lockFlags say how a command acquires the fleet lock.
+// lockFlags configure how a command acquires the fleet lock: a lease, stored on a majority of the masters, that
+// allows only one drover run at a time to change the cluster's hosts.
 type lockFlags struct {
 	wait, lease time.Duration
 	without     bool     // proceed if too few masters are left for a quorum
@@ -129,7 +130,8 @@ at most two minutes, and immediately for runs on the same machine.`,
 	return c
 }
 
-// breakLock asks for confirmation, takes the lock from the runs in s, and fences them on all hosts.
+// breakLock asks for confirmation, takes the lock from the runs in s, and fences them on all hosts. A host
+// rejects further changes from a fenced run.
 func breakLock(ctx context.Context, r *runner, s provision.LockState) error {
 	if err := r.confirm(ctx); err != nil {
 		return err

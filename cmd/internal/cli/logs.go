@@ -18,7 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// keepLog opens the run log. A failure is only a warning.
+// keepLog opens the log file that records this invocation. A failure is only a warning.
 func (a *app) keepLog() {
 	if a.command == nil || a.log != nil {
 		return
@@ -117,7 +117,7 @@ func tuneGC(cluster *inventory.Cluster) {
 // host is more than a plan needs.
 const large = 256
 
-// helpLogs is a help topic.
+// helpLogs returns the help topic `drover help logs`.
 func helpLogs() *cobra.Command {
 	return &cobra.Command{Use: "logs", Short: "Progress messages and run logs", Long: `Data goes to standard output, messages and progress to standard error. Progress is
 updated in place on a terminal, and printed as plain lines elsewhere or with TERM=dumb.

@@ -131,7 +131,8 @@ unfinished removal has withdrawn.`,
 	}, func(nodes []string) operation.Operation { return drain.Uncordon{Nodes: nodes} })
 }
 
-// schedulingCommand completes cordon or uncordon. They are easy to undo, so they do not ask for confirmation.
+// schedulingCommand adds the arguments, flags and run function to c, the cordon or uncordon command. Both are
+// easy to undo, so they do not ask for confirmation.
 func schedulingCommand(a *app, c *cobra.Command, of func(nodes []string) operation.Operation) *cobra.Command {
 	run := runFlags{yes: true}
 	c.Args = args(cobra.MinimumNArgs(1))
@@ -151,7 +152,7 @@ func unique(names []string) []string { return slices.Compact(slices.Sorted(slice
 
 // checkRemoval validates a removal before any host is contacted.
 func checkRemoval(a *app, cmd *cobra.Command, c *inventory.Cluster, o remove.Options) error {
-	if takesLock(cmd) { // plan may show a removal
+	if takesLock(cmd) { // false for `drover plan`, which may preview a removal without an operator
 		if err := a.requireOperator("removes no host", "drover node remove NAME --auto-approve"); err != nil {
 			return err
 		}
@@ -315,7 +316,7 @@ func (f *pruneFlags) operation(a *app, cmd *cobra.Command, c *inventory.Cluster)
 	return apply.Operation{}, nil
 }
 
-// named returns the flags of plan that name the same machines.
+// named formats the --prune and --replace flags for a suggested `drover plan` command.
 func (f *pruneFlags) named() string {
 	return named("prune", unique(f.names)) + named("replace", unique(f.replaced))
 }

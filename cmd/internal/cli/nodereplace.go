@@ -96,7 +96,7 @@ func replaceInWaves(a *app, c *cobra.Command, cluster *inventory.Cluster, replac
 
 // replacement validates the names before any host is contacted, and returns the operation for nodes or for a master.
 func replacement(a *app, cmd *cobra.Command, c *inventory.Cluster, o remove.Replace) (operation.Operation, error) {
-	if takesLock(cmd) { // plan may show a replacement
+	if takesLock(cmd) { // false for `drover plan`, which may preview a replacement without an operator
 		if err := a.requireOperator("removes no host", "drover node replace NAME --auto-approve"); err != nil {
 			return nil, err
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// Support for callers such as Puppet, which answer no questions, must not remove machines, and may stop reading the
-// output.
+// This file supports unattended callers such as Puppet. They cannot answer prompts, must not remove machines,
+// and may close the output early.
 
 // requireOperator refuses, under --non-interactive, an action that needs an operator's decision.
 func (a *app) requireOperator(what, instead string) error {

@@ -37,8 +37,9 @@ func (r *runner) previewChecks(ctx context.Context, command string) error {
 	return nil
 }
 
-// refusal returns the error of a run that problems stop. It explains waivers. Override flags were printed with each
-// problem.
+// refusal returns the error for a run that failed the named check, with instructions for waiving the check in
+// the inventory. done is the verb of the message, as in "not removed". Flags that override a problem have
+// already been printed with it.
 func refusal(done, check string, problems diag.Problems) error {
 	problems = slices.DeleteFunc(slices.Clone(problems), func(p diag.Problem) bool { return !p.Stops() })
 	text, code := fmt.Sprintf("not %s, and nothing was touched: fix what FAILs", cmp.Or(done, "applied")), exitError
@@ -59,7 +60,8 @@ func refusal(done, check string, problems diag.Problems) error {
 	return codeError{code, errors.New(text)}
 }
 
-// problemsExitCode returns the exit code of a command that has printed problems: code if one is an error without a waiver.
+// problemsExitCode returns the exit code of a command that has printed problems. It is code if there are errors,
+// and exitWarnings if there are warnings and --fail-on=warn is set. Waived problems do not count.
 func problemsExitCode(problems diag.Problems, on failOn, code int) error {
 	switch {
 	case problems.HasErrors():

@@ -24,11 +24,11 @@ type runFlags struct {
 	lock                  lockFlags
 	// readOnly is set by plan, which stops before the approval.
 	readOnly bool
-	// saved is a saved plan that replaces the question. It may be nil.
+	// saved is a plan file that approves its changes, so that no confirmation is needed. It may be nil.
 	saved *approval
-	// onlyShown limits yes to the first plan that was shown.
+	// onlyShown means that the automatic approval (yes) covers only the first plan shown, not a revised one.
 	onlyShown bool
-	// asks is the question to the operator. The zero value is apply's.
+	// asks is the confirmation prompt. The zero value selects the prompt of `drover apply`.
 	asks question
 	// done is the verb in a refusal, as in "not removed". The default is "applied".
 	done string
@@ -40,7 +40,8 @@ type runFlags struct {
 	overview func(plan.Plan) error
 }
 
-// question is answered with the cluster's name. not begins the error after any other answer, and flag skips it.
+// question is a prompt that the operator confirms by typing the cluster's name. The field not begins the error
+// message after any other answer, and flag names the flag that skips the prompt.
 type question struct{ text, not, flag string }
 
 func (f *runFlags) add(c *cobra.Command) {
@@ -52,7 +53,8 @@ func (f *runFlags) add(c *cobra.Command) {
 // autoApproved reports whether the command needs no confirmation.
 func (f *runFlags) autoApproved() bool { return f.yes || f.saved != nil }
 
-// runner takes a command through approval, the fleet lock and the report. Every command that changes hosts uses one.
+// runner gets a plan approved, applies it and reports the result. While applying, it holds the fleet lock, which
+// keeps other drover runs from changing the cluster. Every command that changes hosts uses a runner.
 type runner struct {
 	runFlags
 	app      *app
@@ -95,7 +97,7 @@ func (a *app) operate(c *cobra.Command, cluster *inventory.Cluster, o operation.
 // planOperation makes the first plan of an operation and prints its warnings. The caller closes the runner.
 func planOperation(ctx context.Context, a *app, cluster *inventory.Cluster, o operation.Operation, flags runFlags) (*runner, error) {
 	progress := a.probeProgress(cluster, o.Scope(cluster, nil).Hosts)
-	if !flags.readOnly { // a read-only run keeps little, so that collecting is cheap
+	if !flags.readOnly { // a read-only run has a small heap, so garbage collection is already cheap
 		tuneGC(cluster)
 	}
 	r := newRunner(a, cluster, flags, progress)
@@ -139,7 +141,7 @@ func (r *runner) approveAndLock(ctx context.Context) error {
 	for {
 		contended, err := r.reviewPlan(ctx)
 		switch {
-		case contended: // do not ask about half of another run's changes
+		case contended: // the plan may reflect another run's unfinished work, so do not prompt yet
 			r.app.view.Note("another drover run is changing this cluster, or just has: waiting for it, then planning again")
 		case err != nil || len(r.plan.Pending()) == 0:
 			return err

@@ -8,7 +8,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// runExitCode returns the exit code of a run whose report was printed.
+// runExitCode returns the exit code of a run whose report was printed. With detailed (--detailed-exitcode), a
+// successful run that changed something exits with exitChanges.
 func runExitCode(ctx context.Context, p *provision.Plan, r report.Report, detailed bool) error {
 	if r.Stopped != nil {
 		return codeError{code: exitCode(ctx, r.Stopped)}

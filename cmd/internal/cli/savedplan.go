@@ -46,7 +46,7 @@ func savePlan(path string, p plan.Plan) error {
 type approval struct {
 	path  string
 	plan  plan.Plan
-	flags string // the flags of plan that recreate it
+	flags string // the flags with which `drover plan` recreates this plan
 }
 
 // readApproval reads the plan named in apply's arguments, if one is.
@@ -66,7 +66,7 @@ func readApproval(args []string) (*approval, error) {
 	return ap, nil
 }
 
-// of rejects the plan of another cluster, before any host is contacted.
+// of returns an error if the saved plan is for a cluster other than c. It runs before any host is contacted.
 func (ap *approval) of(c *inventory.Cluster) error {
 	if ap == nil || ap.plan.Cluster == c.Name {
 		return nil

@@ -10,7 +10,7 @@ import (
 // gap is what separates columns.
 const gap = "  "
 
-// cell is the text between two bars; \| is a bar in it.
+// cell matches one cell of a Markdown table row. \| is an escaped bar inside the cell.
 var cell = regexp.MustCompile(`(?:\\\||[^|])+`)
 
 // writeTable writes a table with columns that fit their content. If it is too wide, the widest
@@ -40,7 +40,8 @@ func writeTable(b *strings.Builder, lines []string, width int) {
 	}
 }
 
-// columns are the widths of a table's columns.
+// columns returns the column widths. It narrows the widest columns until the table fits into width, but never
+// below their longest word.
 func columns(rows [][]string, width int) []int {
 	widths := make([]int, len(rows[0]))
 	least := make([]int, len(rows[0])) // the longest word

@@ -17,7 +17,8 @@ func Text(markdown string, width int) string {
 	lines := strings.Split(strings.TrimSpace(markdown), "\n")
 	for len(lines) > 0 {
 		n := blockLength(lines)
-		if lines[0] != "" || !strings.HasSuffix(b.String(), "\n\n") { // a comment leaves no gap
+		// avoid a double blank line where a comment was dropped
+		if lines[0] != "" || !strings.HasSuffix(b.String(), "\n\n") {
 			writeBlock(&b, lines[:n], width)
 		}
 		lines = lines[n:]
@@ -138,7 +139,7 @@ func bold(text string) string {
 // word matches text that is not wrapped: a word, or inline code including its spaces.
 var word = regexp.MustCompile("(?:`[^`]*`|\\S)+")
 
-// wrap breaks text into lines. Only a word that is wider makes a line wider.
+// wrap breaks text into lines of at most width columns. A longer word is not split.
 func wrap(text string, width int) []string {
 	var lines []string
 	line := ""

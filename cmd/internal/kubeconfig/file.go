@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// File is a kubeconfig file that a login is added to.
+// File is a kubeconfig file to which a Login (a cluster, a user and a context) can be added.
 type File struct {
 	Path string
 	// HasCurrent reports that another file that kubectl reads has a current context.
@@ -168,7 +168,7 @@ func replace(path string, content []byte) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err == nil { // root may write a file of another user
+	if err == nil { // keep the owner, in case root writes another user's file
 		if was, ok := info.Sys().(*syscall.Stat_t); ok {
 			if err := f.Chown(int(was.Uid), int(was.Gid)); err != nil {
 				return err

@@ -94,7 +94,8 @@ func bigIPEnd(f5 status.BigIPStatus, s status.BGPSession) string {
 	return oneEnd(s.AtBigIP, "for")
 }
 
-// oneEnd formats one end of a session. Hosts report "since" when it is up, BIG-IPs "for" how long.
+// oneEnd formats one end of a session. word precedes the time: "since" for hosts, which report a start time, and
+// "for" for BIG-IPs, which report a duration.
 func oneEnd(e *status.BGPEnd, word string) string {
 	if e.Up() {
 		prefixes := "prefixes"

@@ -18,7 +18,7 @@ type board struct {
 	start    time.Time
 	hosts    []*row // in the order of the plan, or of their first events
 	byName   map[string]*row
-	verb     string // the activity on whole hosts; "" if the board shows the changes of a plan
+	verb     string // per-host activity, as in "3 of 5 hosts looked at"; "" when showing a plan's changes
 	stopping bool
 }
 
@@ -80,7 +80,7 @@ func (b *board) event(e report.Event) {
 		r.at = append(r.at, step{id: e.ID, since: e.Time})
 		return
 	case report.Waiting:
-		if i < 0 { // a condition that was already met is checked again
+		if i < 0 { // no start event: a readiness condition that was met when planning is being rechecked
 			r.at, i = append(r.at, step{id: e.ID, since: e.Time}), len(r.at)
 		}
 		r.at[i].waiting = firstLine(e.Text)
@@ -119,8 +119,8 @@ const (
 	plain  = "\x1b[m"
 )
 
-// spare is how many lines of a screen the board leaves free, the cursor's among
-// them, so that it never scrolls out of reach.
+// spare is the number of screen lines that the board leaves free, including the cursor's line. Lines that
+// scrolled off the screen could not be redrawn.
 const spare = 2
 
 // frame renders the board so that it fits on the screen.
@@ -186,13 +186,13 @@ func (b *board) head(now time.Time, width int) string {
 	}
 	text = ansi.Truncate(text, max(1, width-1), "...")
 	if room := min(40, width-len(text)-5); room >= 10 && all > 0 {
-		full := room * min(over, all) / all // a condition that was not pending may fail, too
+		full := room * min(over, all) / all // over exceeds all if a rechecked condition fails
 		text += "  [" + strings.Repeat("#", full) + strings.Repeat("-", room-full) + "]"
 	}
 	return text
 }
 
-// machines are the rows without that of the cluster, which is no host.
+// machines returns the rows of real hosts, without the row for cluster-wide resources.
 func (b *board) machines() []*row {
 	return slices.DeleteFunc(slices.Clone(b.hosts), func(r *row) bool { return r.name == plan.ClusterHost })
 }
@@ -279,7 +279,7 @@ func (b *board) summary(now time.Time, width int) []string {
 	for _, r := range shown {
 		one := *r
 		if one.done == one.total {
-			one.at = nil // conditions that were checked again
+			one.at = nil // hide rechecks of readiness conditions
 		}
 		text, _ := one.text(now)
 		lines = append(lines, ansi.Truncate(fmt.Sprintf("  %-*s  %s", name, ansi.Truncate(r.name, name, "..."), text), max(1, width-1), "..."))

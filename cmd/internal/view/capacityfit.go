@@ -7,6 +7,9 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
+// This file renders parts of the text report of `drover capacity`: the results of simulated pod scheduling, and
+// the limits on adding nodes.
+
 // supposedText lists the what-if assumptions of a report.
 func supposedText(supposed []string) string {
 	if len(supposed) == 0 {

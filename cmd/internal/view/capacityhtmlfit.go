@@ -11,6 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
+// This file prepares template data for the HTML report of `drover capacity`: the results of simulated pod
+// scheduling, and the limits on adding nodes.
+
 // placedGroup is the result of simulating the scheduling of a set of pods. Why is set if there is no
 // result.
 type placedGroup struct {
@@ -163,11 +166,12 @@ func roomWithout(s readiness.CapacitySummary, lost []string) *readiness.Capacity
 
 // growthSection shows how many nodes can be added, the tightest limit first.
 type growthSection struct {
-	Like string // "" when there is none
+	Like string // the node that added nodes are modeled on; "" if there is none
 	Rows []limitRow
 }
 
-// limitRow is how many more nodes one check allows. With says for how many nodes Measured was computed.
+// limitRow shows how many more nodes one capacity check allows. Many is that number as text, and With states the
+// number of added nodes for which Measured was computed.
 type limitRow struct {
 	readiness.CapacityLimit
 	Many, With string

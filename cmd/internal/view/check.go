@@ -67,7 +67,8 @@ func unreachableLines(away map[string]error) (lines []string) {
 	return lines
 }
 
-// differing returns a line per pending change. Equal changes on several hosts share a line.
+// differing returns a line per pending change. Equal changes on several hosts share a line. Resources that
+// cannot be observed now (plan.Look) are only counted.
 func differing(p plan.Plan) []string {
 	type same struct {
 		rank  int

@@ -18,7 +18,7 @@ type fold struct {
 	of map[plan.ID]*batch
 }
 
-// batch is changes that share a line, which is written when the last of them has ended.
+// batch is a group of changes that share one progress line, which is printed when the last change ends.
 type batch struct {
 	name   string // what they have in common
 	action plan.Action
@@ -91,8 +91,8 @@ func foldOf(pending []plan.Change) fold {
 	return f
 }
 
-// quiet reports whether a change disturbs nothing by itself: something new, or a file whose
-// readers are restarted by changes of their own.
+// quiet reports whether a change cannot disrupt a service by itself: it creates a resource, or updates a file or
+// setting. Any restart that the update requires is a separate change.
 func quiet(a plan.Action, kind string) bool {
 	switch kind {
 	case "file", "certificate", "sysctl", "fact":

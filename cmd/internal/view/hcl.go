@@ -31,10 +31,10 @@ func inventoryHCL(c *inventory.Cluster) []byte {
 	return hclwrite.Format(f.Bytes())
 }
 
-// writer writes one body.
+// writer writes attributes and blocks into one HCL body.
 type writer struct{ body *hclwrite.Body }
 
-// block begins a block; an empty line parts it from what is before it.
+// block appends a block, after a blank line if the body is not empty, and returns a writer for it.
 func (w writer) block(kind string, labels ...string) writer {
 	if len(w.body.Attributes()) > 0 || len(w.body.Blocks()) > 0 {
 		w.body.AppendNewline()
@@ -269,7 +269,7 @@ func (w writer) host(h inventory.Host, c *inventory.Cluster) {
 	}
 }
 
-// toCTY is a value as HCL writes it; null when there is none.
+// toCTY converts a Go value to an HCL value. It returns null for an unset value.
 func toCTY(value any) cty.Value {
 	null := cty.NullVal(cty.DynamicPseudoType)
 	switch v := value.(type) {
@@ -313,7 +313,7 @@ func toCTY(value any) cty.Value {
 		}
 		return object(m)
 	}
-	panic(fmt.Sprintf("view: no HCL for %T", value)) // a field was added, and its line here forgotten
+	panic(fmt.Sprintf("view: no HCL for %T", value)) // a new field type needs a case above
 }
 
 func texts(list []string) cty.Value {
@@ -338,7 +338,7 @@ func object(m map[string]any) cty.Value {
 	return cty.ObjectVal(values)
 }
 
-// setting is a value of a free map, where zero values count.
+// setting converts a value of a free-form map, such as the kubelet's config. Unlike toCTY, it keeps zero values.
 func setting(value any) cty.Value {
 	switch v := value.(type) {
 	case string:

@@ -10,7 +10,9 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// lockJSON is the state of the cluster lock.
+// lockJSON is the state of the cluster lock, which allows one drover run at a time to change hosts. A run writes
+// a claim (a record with a lease) to each master, and holds the lock if a majority has its claim. The epoch is
+// the lock's fencing token.
 type lockJSON struct {
 	SchemaVersion int              `json:"schema_version"`
 	Cluster       string           `json:"cluster"`
@@ -104,7 +106,7 @@ type historyJSON struct {
 	Runs          []provision.Run `json:"runs"`
 }
 
-// History shows runs, the latest last. running is the one that is under way.
+// History lists recorded drover runs, the latest last. running is the ID of the run in progress, if any.
 func (v View) History(runs []provision.Run, running string, f Format) error {
 	if f == JSON {
 		return v.json(historyJSON{1, list(runs)})

@@ -26,7 +26,7 @@ func byHand(all []plan.ByHand) string {
 	return blocks + lines
 }
 
-// lacking says which hosts have no session.
+// lacking describes which hosts have no BGP session with the BIG-IP.
 func lacking(one plan.ByHand) string {
 	hosts := len(one.Up) + len(one.Missing)
 	if len(one.Up) == 0 {
@@ -62,7 +62,8 @@ func byHandAtTheEnd(all []plan.ByHand) string {
 	return b.String()
 }
 
-// unverified describes a BIG-IP with which all hosts have a session.
+// unverified returns the message for a BIG-IP with which all hosts report a BGP session. drover does not log in
+// to a manually configured BIG-IP, so it cannot verify that side.
 func unverified(one plan.ByHand) string {
 	return fmt.Sprintf("%s is managed by hand: its sessions with %s are up as those see them; its own side is unverified.", one.BigIP, count(len(one.Up), "host"))
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// LogFormat is how messages are shown on standard error; it is a flag.
+// LogFormat is the value of --log-format: the format of messages on standard error.
 type LogFormat string
 
 // The formats of messages.
@@ -27,7 +27,7 @@ func (f *LogFormat) String() string { return string(*f) }
 // Words returns the valid values.
 func (f *LogFormat) Words() []string { return []string{string(LogText), string(LogJSON)} }
 
-// Set takes one of the formats.
+// Set parses the flag's value.
 func (f *LogFormat) Set(s string) error {
 	switch v := LogFormat(s); v {
 	case LogText, LogJSON:
@@ -37,7 +37,7 @@ func (f *LogFormat) Set(s string) error {
 	return fmt.Errorf("want %s or %s", LogText, LogJSON)
 }
 
-// Type is what help calls the flag's value.
+// Type returns the placeholder for the flag's value in help texts.
 func (f *LogFormat) Type() string { return "format" }
 
 // emit logs an event and prints it, as JSON or as the given text. Write errors are ignored, because they
@@ -91,7 +91,7 @@ func (v View) Ask(text string) {
 	v.emit(report.Event{Kind: report.Question, Text: text}, "\n"+text+": ")
 }
 
-// Error prints why a command failed. A quiet error was shown already.
+// Error prints why a command failed. It prints nothing if quiet is set, as for an error that was already shown.
 func (v View) Error(err error, quiet bool) {
 	var problems diag.Problems
 	switch {

@@ -49,7 +49,8 @@ type part struct {
 	entries []entry
 }
 
-// shared groups changes by their sets of hosts, in the order of first appearance.
+// shared groups changes by their sets of hosts, in the order of first appearance. It skips resources that cannot
+// be observed now (plan.Look).
 func shared(changes []plan.Change) []*part {
 	var entries []entry
 	hosts := map[entry][]string{}
@@ -108,7 +109,7 @@ func (p *part) lines() []string {
 	return out
 }
 
-// fitting are as many names as fit in a line, and how many more there are.
+// fitting lists as many names as fit on a line, followed by the number of omitted names.
 func fitting(names []string) string {
 	const width = 100
 	fit := 1

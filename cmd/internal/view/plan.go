@@ -8,7 +8,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// marks are how a plan shows an action, one column wide.
+// marks maps each action to its symbol in a printed plan. plan.Look is the action for a resource that cannot be
+// observed yet.
 var marks = map[plan.Action]string{
 	plan.Create: "+", plan.Update: "~", plan.Restart: "!", plan.Delete: "-", plan.Look: "?",
 }
@@ -73,10 +74,10 @@ func detailsText(d *plan.Details) string {
 // maxNamedHosts is how many hosts of a group are named.
 const maxNamedHosts = 3
 
-// maxUngroupedHosts is how many hosts a plan shows one by one, whatever they have in common.
+// maxUngroupedHosts is the number of hosts up to which a plan lists each host separately.
 const maxUngroupedHosts = 20
 
-// hostGroup is a part of a plan that reads the same on all of its hosts.
+// hostGroup is a group of hosts whose changes render to the same text.
 type hostGroup struct {
 	hosts []string
 	text  string

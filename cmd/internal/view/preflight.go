@@ -15,10 +15,10 @@ type factsJSON struct {
 	SchemaVersion int               `json:"schema_version"`
 	Cluster       string            `json:"cluster"`
 	Hosts         []readiness.Facts `json:"hosts"`
-	Away          map[string]string `json:"away"` // and why
+	Away          map[string]string `json:"away"` // unreachable hosts, with the reason
 }
 
-// Facts shows the facts of the hosts; the text format has only the main ones.
+// Facts shows the system information gathered from the hosts. The text format is only a summary.
 func (v View) Facts(s readiness.Survey, f Format) error {
 	if f == JSON {
 		return v.json(factsJSON{1, s.Cluster.Name, s.Facts, reasons(s.Away)})
@@ -48,7 +48,7 @@ func reasons(away map[string]error) map[string]string {
 	return m
 }
 
-// leastFree is the file system with the least room, of those that matter.
+// leastFree formats the free space and mount point of the file system in h.Disks that has the least free space.
 func leastFree(h readiness.Facts) string {
 	if len(h.Disks) == 0 {
 		return "-"
@@ -81,13 +81,13 @@ func membership(h readiness.Facts) string {
 type preflightJSON struct {
 	SchemaVersion int               `json:"schema_version"`
 	Cluster       string            `json:"cluster"`
-	Hosts         []string          `json:"hosts"` // that were asked
+	Hosts         []string          `json:"hosts"` // hosts that were checked
 	Away          map[string]string `json:"away"`
 	Findings      []finding         `json:"findings"`
 	Capacity      []capacityJSON    `json:"capacity"`
 }
 
-// Preflight shows what was found on the hosts that were asked.
+// Preflight shows the problems that `drover preflight` found on the hosts, and a summary line.
 func (v View) Preflight(s readiness.Survey, found diag.Problems, f Format) error {
 	if f == JSON {
 		doc := preflightJSON{

@@ -22,7 +22,8 @@ func (v View) Problems(ps diag.Problems) {
 	}
 }
 
-// Found shows the problems that a check has found as part of another command.
+// Found shows the problems that a check, such as "preflight" or "capacity", found during a command such as
+// apply.
 func (v View) Found(check string, ps diag.Problems) {
 	for _, p := range groupProblems(ps) {
 		v.problem(p.Problem, p.line(check))
@@ -36,8 +37,8 @@ func (v View) Found(check string, ps diag.Problems) {
 	}
 }
 
-// Foretold warns about the problems of a plan that is only shown, and marks those for which the command
-// would refuse it.
+// Foretold prints the problems of a previewed plan as warnings. It marks those that would make command, such as
+// "apply", refuse to run.
 func (v View) Foretold(command, check string, ps diag.Problems) {
 	for _, p := range groupProblems(ps) {
 		text := p.line(check)

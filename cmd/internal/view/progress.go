@@ -9,19 +9,20 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// Progress shows how a run goes on standard error: live on a terminal, as plain
-// lines elsewhere, or as JSON. It is a report.Sink, for many goroutines.
+// Progress shows the progress of a run on standard error: as a live table of hosts (the board) on a terminal, as
+// plain lines elsewhere, or as JSON. In plain output, similar changes are folded into batches that share a line.
+// It implements report.Sink and is safe for concurrent use.
 type Progress struct {
 	view  View
 	start time.Time
-	live  *live // nil where lines are shown
+	live  *live // nil for plain and JSON output
 
 	mu    sync.Mutex
 	fold  fold
 	waits waits
 }
 
-// Progress begins to show how the changes of a plan are made.
+// Progress starts the progress display for the changes of a plan.
 func (v View) Progress(p plan.Plan) *Progress {
 	now, pending := time.Now(), p.Pending()
 	shown := v.progress(now, changesBoard(now, pending))
@@ -29,7 +30,8 @@ func (v View) Progress(p plan.Plan) *Progress {
 	return shown
 }
 
-// Hosts starts to show the progress of one activity per host. verb completes "3 of 5 hosts".
+// Hosts starts the progress display for one activity per host. verb names the activity, such as "looked at" in
+// "3 of 5 hosts looked at".
 func (v View) Hosts(verb string, names []string) *Progress {
 	now := time.Now()
 	return v.progress(now, hostsBoard(now, verb, names))
@@ -57,7 +59,7 @@ func (p *Progress) Event(e report.Event) {
 	}
 	e.Text = p.view.clean(e.Text)
 	switch e.Kind {
-	case report.Done, report.Waiting: // the board has them
+	case report.Done, report.Waiting: // the live table already shows these events
 		text = ""
 	}
 	p.live.event(e, text)
@@ -119,7 +121,7 @@ func (p *Progress) unfold(now time.Time) string {
 	return text
 }
 
-// waitsLong reports the latest state of a wait when its timer fires.
+// waitsLong is called by a timer to print what a long-waiting change is still waiting for.
 func (p *Progress) waitsLong(w *waiting) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,7 +7,8 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// PuppetImport shows an import: changed rows on standard output, notes about hosts on standard error.
+// PuppetImport is the result of importing hosts from PuppetDB into an inventory file, which has one row per
+// host.
 type PuppetImport struct {
 	File             string
 	Found            provision.Import
@@ -24,8 +25,7 @@ type puppetImportJSON struct {
 	Notes         []provision.ImportNote   `json:"notes"`
 }
 
-// PuppetImport shows an import: what becomes of rows as data, what is to be known of
-// hosts as messages.
+// PuppetImport prints the changed rows on standard output, and messages about hosts on standard error.
 func (v View) PuppetImport(i PuppetImport, f Format) error {
 	if f == JSON {
 		return v.json(puppetImportJSON{

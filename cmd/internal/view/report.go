@@ -10,7 +10,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// Report shows how a run ended.
+// Report prints the final summary of a run. Besides done or failed, a change can be Cut (interrupted), Left
+// (deferred, because it would disrupt service) or Skipped (a dependency failed, or the run was stopped).
 func (v View) Report(r report.Report) error {
 	count := map[report.Kind]int{}
 	for _, o := range r.Outcomes {

@@ -9,7 +9,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// traces are the kinds of items that a reset removes, in display order.
+// traces lists the kinds of items that `drover reset` removes from a host, in display order, with the noun to
+// print for each. A note is a file in which drover records state on the host.
 var traces = []struct{ kind, noun string }{
 	{"unit", "unit"}, {"component", "component"}, {"file", "file"}, {"data", "data path"},
 	{"container", "pod"}, {"mount", "mount"}, {"network", "network trace"}, {"note", "note"}, {"lock", "run trace"},
@@ -18,7 +19,7 @@ var traces = []struct{ kind, noun string }{
 // Reset shows what a reset would remove. It shows nothing if no host was reachable.
 func (v View) Reset(p plan.Plan) error {
 	var rows, kept, others []string
-	nodes := map[string]bool{} // that are deleted
+	nodes := map[string]bool{} // names of the Node objects that the plan deletes
 	for _, c := range p.Changes {
 		if name, isNode := strings.CutPrefix(c.ID.What(), "node:"); isNode && c.Action != plan.NoOp {
 			nodes[name] = true

@@ -24,8 +24,7 @@ type hierarchy struct {
 	controllers []string // v1 only: "cpuset", "name=systemd", …
 }
 
-// Tree is this machine's cgroup hierarchies, taken together: a group of the
-// tree exists under the same path in each of them.
+// Tree combines all cgroup hierarchies of this machine. A group has the same path in each hierarchy.
 type Tree struct{ hierarchies []hierarchy }
 
 // Open finds the hierarchies this machine has mounted.
@@ -102,7 +101,7 @@ func (h hierarchy) create(group string) error {
 			return err
 		}
 		if slices.Contains(h.controllers, "cpuset") {
-			// A v1 cpuset starts empty and takes no process until it is filled.
+			// A new v1 cpuset accepts no process until it has CPUs and memory nodes. Copy the parent's.
 			for _, file := range []string{"cpuset.cpus", "cpuset.mems"} {
 				if err := inherit(parent, dir, file); err != nil {
 					return err
@@ -158,7 +157,7 @@ func (t Tree) Move(group string, pid int) error {
 	return nil
 }
 
-// Procs are the processes in the group and below it, in any hierarchy.
+// Procs returns the PIDs in the group and its subgroups, from all hierarchies.
 func (t Tree) Procs(group string) ([]int, error) {
 	found := map[int]bool{}
 	for _, h := range t.hierarchies {
@@ -196,7 +195,7 @@ func (t Tree) Running(group string) (bool, error) {
 func (t Tree) Children(group string) []string {
 	found := map[string]bool{}
 	for _, h := range t.hierarchies {
-		entries, _ := os.ReadDir(filepath.Join(h.mount, group)) // absent is empty
+		entries, _ := os.ReadDir(filepath.Join(h.mount, group)) // a missing group has no children
 		for _, e := range entries {
 			if e.IsDir() {
 				found[e.Name()] = true
@@ -234,8 +233,8 @@ func (t Tree) Kill(ctx context.Context, group string) error {
 	}
 }
 
-// Remove deletes the empty group and all below it from every hierarchy; an
-// absent group is done.
+// Remove deletes a group without processes, and its subgroups, from every hierarchy. A missing group is not an
+// error.
 func (t Tree) Remove(ctx context.Context, group string) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -281,8 +280,8 @@ func removeTree(ctx context.Context, dir string) error {
 	}
 }
 
-// below lists dir and every directory under it, parents first; none when dir is
-// absent. What vanishes meanwhile is left out.
+// below lists dir and its subdirectories, parents first. It skips directories that are missing or are removed
+// during the walk.
 func below(dir string) []string {
 	var dirs []string
 	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {

@@ -11,12 +11,11 @@ import (
 	"strings"
 )
 
-// ErrNoMemory says that this machine does not account memory by group.
+// ErrNoMemory means that cgroup memory accounting is not available on this machine.
 var ErrNoMemory = errors.New("memory is not accounted by control group here")
 
-// WorkingSet is the memory the group and all below it use in bytes, less the
-// page cache that could be dropped at once: the figure the kubelet calls the
-// working set.
+// WorkingSet returns the memory usage of the group and its subgroups in bytes, minus the inactive page cache.
+// This is the kubelet's definition of the working set.
 func (t Tree) WorkingSet(group string) (int64, error) {
 	for _, h := range t.hierarchies {
 		usage, inactive := "memory.current", "inactive_file"

@@ -33,7 +33,7 @@ type Streams struct {
 	Out, Err io.Writer
 }
 
-// app is what every verb shares: the flags of the root command.
+// app holds what all commands share: the streams and the root command's flags.
 type app struct {
 	streams  Streams
 	lab      string
@@ -122,8 +122,8 @@ func defaultCache() string {
 	return cache.Dir
 }
 
-// group is a command that only holds others. Cobra would print its help for a
-// verb it does not know and call that a success.
+// group configures c as a command that only has subcommands. It rejects an unknown subcommand, for which cobra
+// would print help and exit with 0.
 func group(c *cobra.Command) *cobra.Command {
 	c.Args = cobra.ArbitraryArgs
 	c.SuggestionsMinimumDistance = 2
@@ -140,7 +140,7 @@ func group(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// args is one of cobra's checks of arguments, with our exit code.
+// args wraps a cobra argument check so that its errors are usage errors.
 func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(c *cobra.Command, given []string) error {
 		if err := check(c, given); err != nil {

@@ -11,6 +11,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
 )
 
+// This file implements `drover-lab components`, which builds and lists the binaries and images that a lab's
+// cluster is installed from. They are built and cached in named groups, called sets.
+
 func (a *app) components() *cobra.Command {
 	c := group(&cobra.Command{
 		Use:   "components",

@@ -1,3 +1,3 @@
-// Package cli is drover-lab's command line: one file per verb, each of which
-// parses, calls package lab and renders what comes back.
+// Package cli is drover-lab's command line. Each command parses its arguments, calls package lab and prints the
+// result.
 package cli

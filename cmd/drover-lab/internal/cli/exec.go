@@ -15,6 +15,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file has the commands that run another program against a lab: ssh, router, logs and kubectl.
+
 func (a *app) ssh() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "ssh HOST [CMD…]",
@@ -90,7 +92,7 @@ func (a *app) kubectl() *cobra.Command {
 another one.`,
 		Example: `  (umask 077; drover -i examples/lab kubeconfig - > /var/lib/drover-lab/lab/kubeconfig)
   drover-lab kubectl get nodes -o wide`,
-		DisableFlagParsing: true, // they are kubectl's
+		DisableFlagParsing: true, // all flags are passed to kubectl
 		RunE: func(c *cobra.Command, given []string) error {
 			if len(given) == 0 || given[0] == "--help" || given[0] == "-h" {
 				return c.Help()
@@ -113,7 +115,8 @@ another one.`,
 	}
 }
 
-// open finds the lab and the machine named party. also lists accepted names that are not machines.
+// open returns the directory of the selected lab and the machine whose name is party. The parameter also lists
+// further valid names that are not machines, such as the mirror.
 func (a *app) open(party string, also ...string) (state.Dir, topology.Machine, error) {
 	labs := a.labs()
 	name, err := labs.Find(a.lab)
@@ -137,5 +140,5 @@ func become(argv []string) error {
 	return fmt.Errorf("%s: %w", path, syscall.Exec(path, argv, os.Environ()))
 }
 
-// quote makes one word of s for a POSIX shell.
+// quote quotes s as a single word for a POSIX shell.
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

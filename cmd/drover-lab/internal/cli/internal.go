@@ -7,7 +7,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
 )
 
-// internal returns the hidden commands that drover-lab starts as the background processes of a lab.
+// internal returns the hidden commands that drover-lab starts as the background processes of a lab. "keep"
+// supervises a machine and restarts it after a reboot, "boot" mounts its disk and runs systemd-nspawn, and
+// "mirror" serves release files and images.
 func (a *app) internal() *cobra.Command {
 	c := group(&cobra.Command{Use: "internal", Hidden: true, Short: "What drover-lab starts itself"})
 	c.AddCommand(

@@ -59,7 +59,7 @@ compiled where their makers cannot be reached.`,
 	return c
 }
 
-// upOptions reads the inventory.
+// upOptions loads the inventory at path and converts it to lab options. without has the values of --without.
 func (a *app) upOptions(path string, without []string) (lab.UpOptions, error) {
 	cluster, problems := inventory.Load(path)
 	if cluster == nil {
@@ -85,10 +85,10 @@ func (a *app) upOptions(path string, without []string) (lab.UpOptions, error) {
 	return o, nil
 }
 
-// debianLabel is the label of a host that says which Debian its machine has.
+// debianLabel is the host label that selects the Debian release of the host's lab machine.
 const debianLabel = "lab/debian"
 
-// hosts are the inventory's machines and BIG-IPs, as a lab sees them.
+// hosts converts the inventory's hosts and BIG-IPs to lab hosts. A router stands in for each BIG-IP.
 func hosts(c *inventory.Cluster) []topology.Host {
 	var hosts []topology.Host
 	for _, h := range c.Hosts() {

@@ -12,6 +12,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 )
 
+// This file has the commands that act on an existing lab: down, power, status, and the network faults cut, heal
+// and shape. A party is an endpoint on the lab's network, such as a machine or the mirror.
+
 func (a *app) down() *cobra.Command {
 	return &cobra.Command{
 		Use:   "down",

@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/fetch"
 )
 
-// download fetches the recipe's release files and images from upstream.
+// download fetches a component's release files and images instead of compiling them. w.recipe lists them.
 func (w *work) download(ctx context.Context, d Download) error {
 	source := fetch.Source{Mirror: d.Mirror, Client: d.Client}
 	for _, r := range w.recipe.releases {
@@ -27,7 +27,7 @@ func (w *work) download(ctx context.Context, d Download) error {
 		if _, err := source.Get(ctx, f, file); err != nil {
 			return err
 		}
-		if err := os.Chmod(file, 0o755); err != nil { // as compiled ones, which can be run from the cache
+		if err := os.Chmod(file, 0o755); err != nil { // executable, so that it can be run from the cache
 			return err
 		}
 		if err := w.published(r.Component); err != nil {

@@ -10,7 +10,10 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/gotool"
 )
 
-// kubernetesPrograms are the programs of a release that a lab serves.
+// This file defines the recipe for Kubernetes: how its binaries are compiled, and at which upstream paths they
+// are published.
+
+// kubernetesPrograms returns the Kubernetes binaries that a lab's mirror serves.
 func kubernetesPrograms() []string {
 	return []string{
 		"kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler",
@@ -27,8 +30,8 @@ func kubernetesSet(files fs.FS, name string) (recipe, error) {
 	if len(numbers) != 3 {
 		return recipe{}, fmt.Errorf("component module %s: %q is no version of Kubernetes", name, r.version)
 	}
-	// Without these a program built from a module does not know its version, and
-	// clients and servers compare versions.
+	// Set the version with linker flags. A binary built from the Go module would otherwise have none, and
+	// clients and servers compare their versions.
 	flags := []string{stripped}
 	for _, pkg := range []string{"k8s.io/component-base/version", "k8s.io/client-go/pkg/version"} {
 		for _, v := range []string{

@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// preflight finds what would make a build fail after minutes: commands that
-// are missing, and disk space.
+// preflight checks that the commands and the disk space are available for building the component sets (groups of
+// release files and images) that are not cached. Otherwise a build would fail only after minutes.
 func (b builder) preflight(sets []planned) error {
 	if b.options.Download != nil {
 		return nil
@@ -42,8 +42,8 @@ func (b builder) preflight(sets []planned) error {
 	return errors.Join(problems...)
 }
 
-// enoughSpace checks the file system that will hold dir. The compiler's own
-// cache is most often on the same one and counted with it.
+// enoughSpace checks that the file system of dir has need bytes free. need includes the Go build cache, which is
+// usually on the same file system.
 func enoughSpace(dir string, need int64) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("component cache: %w", err)

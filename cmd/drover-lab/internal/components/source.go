@@ -13,8 +13,8 @@ import (
 	"github.com/droverctl/drover/examples/lab"
 )
 
-// Complete reports whether the cache holds all sets: as downloaded with d, or as
-// compiled when d is nil. Then Build makes nothing.
+// Complete reports whether all default components are cached, so that Build would have nothing to do. It checks
+// for downloaded components if d is set, and for compiled ones if d is nil.
 func Complete(ctx context.Context, cache Cache, d *Download) (bool, error) {
 	all, err := recipes(lab.Components)
 	if err != nil {

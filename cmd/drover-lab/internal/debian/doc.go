@@ -1,7 +1,6 @@
-// Package debian makes Debian root file systems with mmdebstrap and installs
-// packages on the machine drover-lab runs on.
+// Package debian builds Debian root file systems with mmdebstrap, and installs packages on the machine that runs
+// drover-lab.
 //
-// It knows nothing of machines or images: it turns a list of packages into a
-// tree or a tarball, using the apt sources this machine already uses, so that a
-// lab behind a company's mirror needs no setting of its own.
+// It turns a list of packages into a directory tree or a tarball. It uses this machine's apt sources, so a
+// company's Debian mirror needs no extra configuration.
 package debian

@@ -24,7 +24,7 @@ type Kind string
 // The kinds of images.
 const (
 	Host   Kind = "host"   // kube-masters and kube-nodes
-	Host13 Kind = "host13" // those of Debian 13
+	Host13 Kind = "host13" // like Host, but with Debian 13
 	Router Kind = "router" // routers and their clients
 	Puppet Kind = "puppet" // the Puppet server
 )
@@ -32,14 +32,14 @@ const (
 // Image is a root file system in the cache.
 type Image struct {
 	Rootfs string // read-only lower layer of a machine
-	Apt    string // the apt repository that fits it; only Host has one
+	Apt    string // directory of the matching apt repository; "" if the image has none
 }
 
-// buildLimit bounds the making of one image, with a slow Debian mirror or on a busy machine.
+// buildLimit is the timeout for building one image. It allows for a slow Debian mirror or a busy machine.
 const buildLimit = 30 * time.Minute
 
-// Ensure returns the image of that kind, built now if the cache has none of
-// this recipe; building is called first then. The build's own output goes to log.
+// Ensure returns the image of that kind. If the image is not cached, Ensure calls the function building and then
+// builds it, with the build's output going to log.
 func Ensure(ctx context.Context, cache string, kind Kind, log io.Writer, building func()) (Image, error) {
 	recipe, err := readRecipe(kind)
 	if err != nil {
@@ -81,7 +81,8 @@ func Cached(cache string, kind Kind) (bool, error) {
 	return ok, nil
 }
 
-// open is the image in dir; a directory is only given its name when complete.
+// open returns the image in dir, if there is one. It is complete, because a build renames its directory to dir
+// as the last step.
 func open(dir string) (Image, bool) {
 	img := Image{Rootfs: filepath.Join(dir, "rootfs"), Apt: filepath.Join(dir, "apt")}
 	if _, err := os.Stat(img.Rootfs); err != nil {
@@ -104,7 +105,7 @@ type recipe struct {
 func readRecipe(kind Kind) (recipe, error) {
 	r := recipe{kind: kind, files: map[string][]byte{}}
 	names := []string{"apt.packages", "common.sh", string(kind) + ".packages", string(kind) + ".sh"}
-	if kind == Host13 { // it has all that the others have
+	if kind == Host13 { // Host13 extends the Host image
 		names = append(names, "host.packages", "host.sh")
 	}
 	for _, name := range names {
@@ -150,7 +151,7 @@ func (r recipe) key() string {
 
 // build builds the image in a temporary directory and renames it at the end.
 func (r recipe) build(ctx context.Context, dir string, log io.Writer) error {
-	tmp := dir + ".partial" // one name: what a killed build left is replaced
+	tmp := dir + ".partial" // a fixed name, so that leftovers of a killed build are replaced
 	if err := os.RemoveAll(tmp); err != nil {
 		return err
 	}
@@ -183,8 +184,8 @@ func (r recipe) build(ctx context.Context, dir string, log io.Writer) error {
 	return os.Rename(tmp, dir)
 }
 
-// takeRepository moves the packages a recipe downloaded out of the root and
-// writes their index. A root without any has no repository.
+// takeRepository moves the packages that the setup scripts downloaded from rootfs to repo, and writes an apt
+// index for them. It does nothing if rootfs has no such packages.
 func takeRepository(rootfs, repo string) error {
 	if err := os.Rename(filepath.Join(rootfs, "lab-apt"), repo); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -211,8 +212,8 @@ func takeRepository(rootfs, repo string) error {
 	return os.Remove(filepath.Join(repo, "stanzas"))
 }
 
-// packagesIndex turns apt's own description of packages into the index of a
-// flat repository: the same stanzas, each naming the file beside the index.
+// packagesIndex converts apt's package descriptions (stanzas) to the index of a flat repository. It rewrites
+// each Filename field to name the file in the index's directory.
 func packagesIndex(stanzas string, find func(glob string) (string, error)) (string, error) {
 	var b strings.Builder
 	for stanza := range strings.SplitSeq(strings.TrimSpace(stanzas), "\n\n") {

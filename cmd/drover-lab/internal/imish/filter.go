@@ -7,7 +7,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/zebos"
 )
 
-// filter is the part after the "|" of a show command; nil keeps all output.
+// filter implements "| include", "| exclude" or "| begin" after a show command of imish, the BIG-IP's routing
+// shell. A nil filter keeps all output.
 type filter func(text string) string
 
 func parseFilter(n int, line string) (string, filter, error) {

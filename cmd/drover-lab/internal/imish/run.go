@@ -8,13 +8,14 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/zebos"
 )
 
-// runner carries steps out.
+// runner executes parsed input for imish, the shell of the BIG-IP's routing suite ZebOS, on the FRRouting (FRR)
+// daemons of a lab router.
 type runner struct {
 	frr            FRR
 	stdout, stderr io.Writer
 }
 
-// step carries one step out; it reports false when FRR refused a line.
+// step executes one command or one batch of configuration lines. It returns false if FRR rejected a line.
 func (r runner) step(ctx context.Context, s step) (bool, error) {
 	if s.command == nil {
 		return r.apply(ctx, s.config)
@@ -51,7 +52,7 @@ func (r runner) apply(ctx context.Context, statements []zebos.Statement) (bool, 
 	return len(refusals) == 0, nil
 }
 
-// answer is what ZebOS prints for a command.
+// answer runs a command on FRR and returns the output that ZebOS would print.
 func (r runner) answer(ctx context.Context, c zebos.Command) (string, error) {
 	switch c.Verb {
 	case zebos.Write:
@@ -83,7 +84,7 @@ func (r runner) answer(ctx context.Context, c zebos.Command) (string, error) {
 	case zebos.ShowInterfaces:
 		return r.render(ctx, one(zebos.InterfacesBrief), "show interface json")
 	}
-	return "", nil // mode changes have happened while reading
+	return "", nil // the parser has already handled commands that change the mode
 }
 
 func (r runner) running(ctx context.Context, c zebos.Command) (string, error) {

@@ -7,8 +7,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 )
 
-// Cut interrupts the network between two parties, or between one and all when
-// the second is network.Everyone.
+// Cut blocks traffic between the parties a and b of the named lab. A party is a network endpoint, such as a
+// machine or the mirror. If b is network.Everyone, a is isolated completely.
 func (l Labs) Cut(ctx context.Context, name, a, b string) error {
 	h, done, err := l.change(ctx, name, "cut")
 	if err != nil {
@@ -18,8 +18,7 @@ func (l Labs) Cut(ctx context.Context, name, a, b string) error {
 	return network.Cut{A: a, B: b}.Apply(ctx, h.lab)
 }
 
-// Heal undoes a Cut of the same parties; with network.Everyone it undoes every
-// cut the first party is in.
+// Heal undoes the Cut between a and b. If b is network.Everyone, it undoes every cut that involves a.
 func (l Labs) Heal(ctx context.Context, name, a, b string) error {
 	h, done, err := l.change(ctx, name, "heal")
 	if err != nil {
@@ -44,7 +43,7 @@ func (l Labs) Heal(ctx context.Context, name, a, b string) error {
 	return nil
 }
 
-// Shape limits the bandwidth of a party, both ways; it holds over power cycles.
+// Shape limits the bandwidth of a party in both directions. The limit persists across power cycles.
 func (l Labs) Shape(ctx context.Context, name, party string, rate network.Rate) error {
 	h, done, err := l.change(ctx, name, "shape")
 	if err != nil {

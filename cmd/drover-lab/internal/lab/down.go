@@ -28,8 +28,8 @@ func (l Labs) Down(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("lab %q: %w", name, err)
 	}
-	// Shared with other labs: removed only when empty, as it is once the lock's
-	// file is gone.
+	// All labs share the root directory, so it is removed only if empty. This runs after the lock file in it has
+	// been removed.
 	defer os.Remove(string(l.Root))
 	defer lock.Remove()
 	// Disconnect the network first, so that dying machines send nothing. Then kill all processes,
@@ -73,17 +73,17 @@ func verifyRemoved(ctx context.Context, tree cgroup.Tree, name string) error {
 	return nil
 }
 
-// Power is a verb of `drover-lab power`.
+// Power is an action of `drover-lab power`.
 type Power string
 
-// What can be done to a machine's power.
+// The power actions.
 const (
 	PowerOff  Power = "off"  // shut down cleanly
-	PowerOn   Power = "on"   // and wait until it is ready
-	PowerKill Power = "kill" // pull the plug
+	PowerOn   Power = "on"   // start, and wait until the machine is ready
+	PowerKill Power = "kill" // stop at once, as in a power failure
 )
 
-// Power switches machines, all at once, and returns when it is done.
+// Power applies a power action to the named machines concurrently, and waits for all of them.
 func (l Labs) Power(ctx context.Context, name string, verb Power, machines []string) error {
 	h, done, err := l.change(ctx, name, "power "+string(verb))
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// Labs are the labs of this machine.
+// Labs manages the labs on this machine. A lab is a group of systemd-nspawn machines and their network, created
+// from a drover inventory.
 type Labs struct {
 	Root     state.Root
 	Cache    string    // images and components
@@ -125,8 +126,7 @@ func (h handle) machines(names []string) ([]topology.Machine, error) {
 	return chosen, nil
 }
 
-// each does the same for several machines at once and returns every error, in
-// the machines' order.
+// each calls do for all machines concurrently, and joins the errors in the order of the machines.
 func each(machines []topology.Machine, do func(topology.Machine) error) error {
 	errs := make([]error, len(machines))
 	var wg sync.WaitGroup
@@ -137,7 +137,7 @@ func each(machines []topology.Machine, do func(topology.Machine) error) error {
 	return errors.Join(errs...)
 }
 
-// Load is a lab and one of its machines, for the programs that keep it running.
+// Load returns the saved topology of a lab and one of its machines. The lab's background processes use it.
 func (l Labs) Load(lab, machine string) (topology.Lab, topology.Machine, error) {
 	h := handle{dir: l.Root.Lab(lab)}
 	var err error

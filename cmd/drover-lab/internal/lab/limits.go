@@ -7,14 +7,13 @@ import (
 	"strings"
 )
 
-// inotifyFile limits the inotify instances of one user. All machines' root is
-// this machine's root: an idle systemd takes seven, a kubelet and containerd
-// some twenty more, and the kernel's default is 128 for all of them. A machine
-// that gets none boots degraded, or not at all.
+// inotifyFile is the sysctl that limits inotify instances per user. Root in every lab machine is the host's
+// root, so all machines share the default limit of 128. An idle systemd uses seven instances, and a kubelet with
+// containerd about twenty more. Once the limit is reached, machines boot degraded or not at all.
 const inotifyFile = "/proc/sys/fs/inotify/max_user_instances"
 
-// inotifyInstances is enough for more machines than fit into memory. What is
-// not used costs nothing.
+// inotifyInstances is the raised limit. It is enough for more machines than fit into memory, and unused
+// instances cost nothing.
 const inotifyInstances = 8192
 
 // raiseLimits raises the inotify limit until the next boot.

@@ -25,6 +25,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file runs a lab's mirror: the background process that serves release files, apt packages and container
+// images to the lab's machines.
+
 // offer is the mirror's configuration file: the content to serve.
 type offer struct {
 	Set components.Set `json:"set"`
@@ -33,7 +36,8 @@ type offer struct {
 
 func offerFile(dir state.Dir) string { return dir.Path("mirror", "offer.json") }
 
-// components are the artifacts and images the lab serves, made now if need be.
+// components returns the release files and images for the mirror. It builds or downloads missing ones, unless
+// o.SkipComponents is set.
 func (l Labs) components(ctx context.Context, o UpOptions) (components.Set, error) {
 	cache := components.Cache{Dir: l.Cache}
 	if !o.SkipComponents {
@@ -64,7 +68,8 @@ const compiling = 35 * time.Minute
 func (l Labs) releases(ctx context.Context, wanted *components.Download) (from *components.Download, full bool, err error) {
 	cache := components.Cache{Dir: l.Cache}
 	for _, from := range []*components.Download{nil, {}} {
-		// Without a compiler there may still be what was downloaded.
+		// Ignore an error about compiled components: without a Go toolchain, downloaded ones may still be
+		// cached.
 		if full, err := components.Complete(ctx, cache, from); full || err != nil && from != nil {
 			return from, full, err
 		}
@@ -213,7 +218,7 @@ func readOffer(dir state.Dir) (offer, error) {
 	return o, nil
 }
 
-// ServeMirror is the mirror's own process: it serves until ctx ends.
+// ServeMirror is the main function of the mirror process. It serves until ctx is canceled.
 func ServeMirror(ctx context.Context, dir state.Dir) error {
 	o, err := readOffer(dir)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// Status is what a lab looks like now. Its JSON form is stable: fields are added
-// under the same version, never changed.
+// Status is the current state of a lab. Within one schema version, its JSON fields may be added but never
+// changed.
 type Status struct {
 	SchemaVersion int             `json:"schema_version"`
 	Lab           string          `json:"lab"`
@@ -34,8 +34,8 @@ type MachineStatus struct {
 	Name    string `json:"name"`
 	Role    string `json:"role"`
 	Address string `json:"address"`
-	// State is systemd's own word as read over SSH ("running", "degraded", …),
-	// "off", or "unreachable" with the reason in Error.
+	// State is the system state that systemd reports over SSH ("running", "degraded", …), "off", or
+	// "unreachable" with the reason in Error.
 	State  string `json:"state"`
 	Error  string `json:"error,omitempty"`
 	Memory int64  `json:"memory_bytes"` // working set; 0 when off or unknown
@@ -98,5 +98,5 @@ func (h handle) machineStatus(ctx context.Context, m topology.Machine) (MachineS
 	return s, nil
 }
 
-// List are the names of the labs on this machine.
+// List returns the names of the labs on this machine.
 func (l Labs) List() ([]string, error) { return l.Root.Labs() }

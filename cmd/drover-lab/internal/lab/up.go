@@ -36,9 +36,8 @@ type UpOptions struct {
 	Releases *components.Download
 }
 
-// Up makes the lab real, or repairs what is missing of it: what exists and runs
-// is left alone. It returns when every machine answers over SSH and systemd has
-// settled on each.
+// Up creates the lab, or its missing parts, and leaves running parts alone. It returns when every machine is
+// reachable over SSH and has finished booting.
 func (l Labs) Up(ctx context.Context, o UpOptions) error {
 	start := time.Now()
 	h, err := l.plan(o)
@@ -60,7 +59,7 @@ func (l Labs) Up(ctx context.Context, o UpOptions) error {
 	if h.tree, err = cgroup.Open(); err != nil {
 		return err
 	}
-	// Orphans of this command stay in this group, where Down finds them.
+	// Join the lab's cgroup, so that Down can kill any child process that outlives this command.
 	if err := h.tree.Enter(machine.WorkGroup(h.lab.Name)); err != nil {
 		return err
 	}
@@ -75,7 +74,7 @@ func (l Labs) Up(ctx context.Context, o UpOptions) error {
 	return nil
 }
 
-// plan is the lab as it should be: as it is, with what the inventory adds.
+// plan computes the desired topology: the existing lab, if any, plus the inventory's new hosts.
 func (l Labs) plan(o UpOptions) (handle, error) {
 	h := handle{dir: l.Root.Lab(o.Name)}
 	have, err := h.dir.Load()
@@ -120,21 +119,21 @@ func (l Labs) prepareThisMachine(ctx context.Context, lab topology.Lab, o *UpOpt
 	return l.raiseLimits(inotifyFile)
 }
 
-// InstallTools installs what building components takes.
+// InstallTools installs the Debian packages that are needed to build components.
 func (l Labs) InstallTools(ctx context.Context) error {
 	return l.install(ctx, components.AptPackages())
 }
 
 func labTools() []string {
-	packages := []string{"debian-archive-keyring"} // the machines are Debian's, also on Ubuntu
+	packages := []string{"debian-archive-keyring"} // needed to build Debian images, even on Ubuntu
 	for _, pkg := range preflight.Tools() {
 		packages = append(packages, pkg)
 	}
 	return packages
 }
 
-// install installs the packages that are missing here: on Debian and its like,
-// as root. Elsewhere it is preflight that names them.
+// install installs missing packages if this process is root on a Debian-based system. Otherwise it does nothing,
+// and the preflight checks report missing tools.
 func (l Labs) install(ctx context.Context, packages []string) error {
 	if os.Geteuid() != 0 || !debian.IsDebian() {
 		return nil
@@ -149,9 +148,9 @@ func (l Labs) install(ctx context.Context, packages []string) error {
 	})
 }
 
-// made is what the lab is built from.
+// made holds the machine images and cluster components that a lab needs.
 type made struct {
-	images map[image.Kind]image.Image // of the lab's machines; and host, for its packages
+	images map[image.Kind]image.Image // always includes image.Host, whose apt repository the mirror serves
 	set    components.Set
 }
 
@@ -179,8 +178,8 @@ func (l Labs) make(ctx context.Context, lab topology.Lab, o UpOptions) (made, er
 	return m, err
 }
 
-// imageKinds are the images a lab takes. A Puppet server's is made only for labs
-// that have one.
+// imageKinds returns the images that a lab needs. The Debian 13 and Puppet images are included only if a machine
+// uses them.
 func imageKinds(lab topology.Lab) []image.Kind {
 	kinds := []image.Kind{image.Host, image.Router}
 	if slices.ContainsFunc(lab.Machines, func(m topology.Machine) bool { return kindOf(m) == image.Host13 }) {
@@ -201,8 +200,8 @@ func (l Labs) image(ctx context.Context, kind image.Kind) (image.Image, error) {
 	return img, err
 }
 
-// build brings the lab up from what was made: network, disks, access, mirror,
-// machines. Each step leaves alone what is already as it should be.
+// build sets up the lab's disks, SSH access, network and mirror, and starts its machines. Each step is
+// idempotent.
 func build(ctx context.Context, h handle, m made) error {
 	if err := os.MkdirAll(h.dir.Path("machines"), 0o755); err != nil {
 		return err

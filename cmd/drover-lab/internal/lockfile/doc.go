@@ -1,2 +1,3 @@
-// Package lockfile is a lock between processes that no crash can leave behind.
+// Package lockfile provides a file lock between processes. The kernel releases the lock when its holder exits,
+// so a crash cannot leave a stale lock.
 package lockfile

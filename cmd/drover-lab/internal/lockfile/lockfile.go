@@ -53,7 +53,7 @@ func tryLock(path, what string) (*Lock, string, error) {
 	}
 	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		holder, _ := os.ReadFile(path) // only words for the message
+		holder, _ := os.ReadFile(path) // best effort: only used in messages
 		f.Close()
 		return nil, strings.TrimSpace(string(holder)), nil
 	}
@@ -61,8 +61,8 @@ func tryLock(path, what string) (*Lock, string, error) {
 		f.Close()
 		return nil, "", fmt.Errorf("lock %s: %w", path, err)
 	}
-	// Its last holder may have removed the file between our open and our lock:
-	// then this is a lock on nothing, and the next round makes a new file.
+	// The previous holder may have removed the file between the open and the flock above. A lock on a removed
+	// file excludes no other process, so the caller must retry with a new file.
 	opened, err := f.Stat()
 	if err != nil {
 		f.Close()

@@ -2,12 +2,11 @@
 //
 // A machine is a directory (its disk) and, while it runs, three processes:
 //
-//	keeper  this program; wires the machine to the network, starts it again
-//	        after a reboot, and takes its links away when it is off
-//	booter  this program, in a mount namespace of its own; puts the disk
-//	        together and becomes:
+//	keeper  drover-lab as a supervisor: connects the machine to the network, restarts it
+//	        after a reboot, and removes its links after shutdown
+//	booter  drover-lab in a private mount namespace: mounts the disk, then executes nspawn
 //	nspawn  systemd-nspawn, whose child is the machine's own PID 1
 //
-// All of them live in the machine's control group. Mounts live in the booter's
-// namespace alone, so they end with it, however it ends.
+// All of them run in the machine's control group. The mounts exist only in the booter's namespace, so the kernel
+// removes them when the machine stops, even after a crash.
 package machine

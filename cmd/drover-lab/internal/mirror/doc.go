@@ -1,4 +1,4 @@
-// Package mirror serves what components made: release files in the layout of
-// the upstream hosts, and images as the registries they come from. It holds
-// names and digests in memory, never contents.
+// Package mirror serves the output of package components to a lab's machines: release files over HTTP under
+// their upstream paths, and container images through a read-only registry. Files and image layers are read from
+// disk for each request.
 package mirror

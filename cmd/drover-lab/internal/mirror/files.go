@@ -16,14 +16,14 @@ import (
 // files serves release files by their upstream paths.
 type files struct {
 	artifacts map[string]components.Artifact // by path
-	digests   map[string]string              // content of files of digests, by path
-	dirs      map[string][]string            // sorted names, directories with a slash; "" is the root
-	apt       http.Handler                   // nil without an apt repository
+	digests   map[string]string              // contents of the checksum files, by path
+	// sorted listing of each directory ("" is the root); subdirectories end in /
+	dirs map[string][]string
+	apt  http.Handler // nil without an apt repository
 }
 
-// Files serves the release files of set under HOST/PATH, each with its digest
-// beside it as FILE.sha256 and in the file upstream publishes it in. With an
-// aptDir, that directory is served as /apt/.
+// Files returns a handler that serves the release files in set under their upstream HOST/PATH. Each digest is
+// served as FILE.sha256 and in upstream's checksum file. If aptDir is set, that directory is served as /apt/.
 func Files(set components.Set, aptDir string) http.Handler {
 	f := &files{
 		artifacts: map[string]components.Artifact{},
@@ -56,7 +56,7 @@ func Files(set components.Set, aptDir string) http.Handler {
 	return f
 }
 
-// list enters a path into the directories above it.
+// list adds p to the listing of its directory, and each ancestor to the listing of its parent.
 func (f *files) list(p string) {
 	name := path.Base(p)
 	if strings.HasSuffix(p, "/") {

@@ -32,9 +32,8 @@ type manifest struct {
 	digest    string
 }
 
-// Registry serves the images of set as every registry they are named after:
-// registry.k8s.io/pause is found as pause, which is what a container runtime
-// asks a mirror of registry.k8s.io for, and also under its whole name.
+// Registry returns a handler that serves the images in set, with and without their registry's name. For example,
+// registry.k8s.io/pause is also served as pause, the name that a container runtime requests from a mirror.
 func Registry(set components.Set) (http.Handler, error) {
 	all := &images{manifests: map[string]manifest{}, tags: map[string][]string{}, blobs: map[string]string{}}
 	for _, image := range set.Images {
@@ -67,7 +66,7 @@ func (s *images) add(image components.Image) error {
 	if err != nil {
 		return err
 	}
-	// A digest names one content wherever it is, so blobs need no repository.
+	// Blobs are identified by their digest alone, so all repositories share them.
 	for _, d := range append(m.Layers, m.Config) {
 		s.blobs[d.Digest.String()] = blobFile(image.Dir, d.Digest)
 	}
@@ -82,9 +81,8 @@ func (s *images) add(image components.Image) error {
 	return nil
 }
 
-// serve answers /v2/, /v2/REPO/manifests/REF, /v2/REPO/blobs/DIGEST and
-// /v2/REPO/tags/list. The kind comes after the repository, which has slashes of
-// its own, so it is found from the end.
+// serve answers /v2/, /v2/REPO/manifests/REF, /v2/REPO/blobs/DIGEST and /v2/REPO/tags/list. REPO may contain
+// slashes, so the path is parsed from its end.
 func (s *images) serve(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Docker-Distribution-API-Version", "registry/2.0")
 	elems := strings.Split(strings.TrimSuffix(r.PathValue("rest"), "/"), "/")
@@ -168,8 +166,8 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 	_ = json.NewEncoder(w).Encode(v)
 }
 
-// registryName is a registry as people write it: Docker's own goes by a
-// different name on the wire.
+// registryName returns the name of a registry as written in image references: docker.io instead of
+// index.docker.io.
 func registryName(r name.Registry) string {
 	if r.RegistryStr() == name.DefaultRegistry {
 		return "docker.io"

@@ -25,8 +25,8 @@ func run(ctx context.Context, stdin, name string, args ...string) (string, error
 	return out.String(), nil
 }
 
-// ip runs a batch of ip commands, one a line, in a namespace ("" is this one).
-// It stops at the first that fails and names it.
+// ip runs each line as an ip command in a network namespace ("" is the current one). It stops at the first
+// failure.
 func ip(ctx context.Context, namespace string, lines ...string) error {
 	args := []string{"-batch", "-"}
 	if namespace != "" {
@@ -44,8 +44,8 @@ func inside(ctx context.Context, namespace, stdin, name string, args ...string) 
 	return run(ctx, stdin, "ip", append([]string{"netns", "exec", namespace, name}, args...)...)
 }
 
-// Enter runs f with its thread in the namespace, so that sockets f opens and
-// processes f starts belong to it. f must not start goroutines that need it.
+// Enter runs f on a thread in the network namespace, so that the sockets and processes that f creates belong to
+// that namespace. Goroutines that f starts do not run in the namespace.
 func Enter(namespace string, f func() error) error {
 	runtime.LockOSThread()
 	home, err := unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0)
@@ -74,8 +74,8 @@ func Enter(namespace string, f func() error) error {
 	return ferr
 }
 
-// links are the names of the interfaces of a namespace ("" is this one), those
-// that `ip link show` selects.
+// links returns the interface names in a network namespace ("" is the current one). selected has optional filter
+// arguments for `ip link show`.
 func links(ctx context.Context, namespace string, selected ...string) (map[string]bool, error) {
 	args := append([]string{"-j", "link", "show"}, selected...)
 	if namespace != "" {

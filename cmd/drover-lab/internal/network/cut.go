@@ -10,10 +10,10 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// cutTable drops what the sets name: frames between two ports, all frames of a
-// port, and frames between a port and the gateway (which is the bridge itself
-// and has no port). Frames, not packets: what a machine routes for its pods is
-// cut with it, and so is ARP.
+// cutTable is the nftables ruleset that simulates network partitions. It drops frames between the pairs of
+// bridge ports in the set "cut", all frames of the ports in "isolated", and frames between the ports in
+// "ungated" and the gateway, which is the bridge itself. Filtering on the bridge also blocks ARP and the traffic
+// of a machine's pods.
 const cutTable = `
 add table bridge lab
 add set bridge lab cut { type ifname . ifname; }
@@ -34,21 +34,22 @@ add rule bridge lab input iifname @ungated drop
 add rule bridge lab output oifname @ungated drop
 `
 
-// Everyone is the second party of a cut that separates one from all.
+// Everyone is the value of Cut.B that isolates Cut.A from the whole network.
 const Everyone = "*"
 
-// Cut is an interrupted connection between two parties.
+// Cut is a network partition between two parties. A party is an endpoint on the lab's network: a machine, the
+// mirror, the gateway, or the host that runs the lab.
 type Cut struct {
 	A string `json:"a"`
 	B string `json:"b"` // Everyone: A is cut from all
 }
 
-// Apply makes the cut; one that exists is left.
+// Apply blocks the traffic. It is idempotent.
 func (c Cut) Apply(ctx context.Context, lab topology.Lab) error { return c.change(ctx, lab, "add") }
 
-// Heal removes the cut; one that does not exist is done.
+// Heal unblocks the traffic. It is idempotent.
 func (c Cut) Heal(ctx context.Context, lab topology.Lab) error {
-	// Adding first makes the deletion of an element that is not there succeed.
+	// nft cannot delete a missing element, so add the elements first.
 	if err := c.Apply(ctx, lab); err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func (c Cut) change(ctx context.Context, lab topology.Lab, verb string) error {
 	return nil
 }
 
-// elements are the cut's set and what it puts there, both directions.
+// elements returns the name of the nftables set for this cut, and the elements that block both directions.
 func (c Cut) elements(lab topology.Lab) (set string, elements []string, err error) {
 	if c.A == topology.Gateway {
 		c.A, c.B = c.B, c.A
@@ -101,7 +102,7 @@ func (c Cut) elements(lab topology.Lab) (set string, elements []string, err erro
 	return "cut", elements, nil
 }
 
-// Cuts are the cuts in force, read back from the kernel, in a stable order.
+// Cuts reads the active cuts from the kernel and returns them sorted.
 func Cuts(ctx context.Context, lab topology.Lab) ([]Cut, error) {
 	out, err := inside(ctx, fabricNS(lab.Name), "", "nft", "-j", "list", "table", "bridge", "lab")
 	if err != nil {

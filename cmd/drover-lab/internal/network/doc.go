@@ -1,8 +1,6 @@
-// Package network builds a lab's network out of the kernel's own parts: a
-// namespace per party, a namespace that holds one bridge per segment, and veth
-// pairs between them. It drives them through iproute2 and nft, whose commands
-// and errors an operator can read and repeat.
+// Package network builds a lab's virtual network. Each machine and the mirror get a network namespace, connected
+// by veth pairs to a central namespace that has one bridge per network segment. The package runs iproute2 and
+// nft commands, which an operator can read and repeat.
 //
-// Nothing of it is remembered elsewhere: which links exist and which cuts are in
-// force is read back from the kernel.
+// It stores no state: existing links and simulated network partitions (cuts) are read from the kernel.
 package network

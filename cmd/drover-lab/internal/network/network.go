@@ -16,10 +16,11 @@ import (
 // namespaceDir is where `ip netns` keeps namespaces.
 const namespaceDir = "/run/netns"
 
-// prefix marks the namespaces that are ours.
+// prefix begins the name of every namespace that drover-lab creates.
 const prefix = "drover-lab."
 
-// Namespace is the name of a party's network namespace, as `ip netns` shows it.
+// Namespace returns the name of a party's network namespace, as `ip netns` shows it. A party is an endpoint on
+// the lab's network, such as a machine or the mirror.
 func Namespace(lab, party string) string { return prefix + lab + "." + party }
 
 // Namespaces are the names of the lab's namespaces that exist.
@@ -40,9 +41,8 @@ func Namespaces(lab string) ([]string, error) {
 	return names, nil
 }
 
-// Ensure makes what the lab's network has besides its machines: the fabric's
-// bridges and gateway, this machine's link and the mirror's. What exists is
-// left as it is.
+// Ensure creates the missing shared parts of a lab's network: the bridges, the gateway, and the links that
+// connect this machine and the mirror to the fabric (the lab's main network segment).
 func Ensure(ctx context.Context, lab topology.Lab) error {
 	if err := ensureFabric(ctx, lab); err != nil {
 		return fmt.Errorf("fabric: %w", err)
@@ -58,10 +58,10 @@ func Ensure(ctx context.Context, lab topology.Lab) error {
 	if !wired {
 		return Attach(ctx, lab, mirror)
 	}
-	return configure(ctx, lab, mirror) // a killed command may have stopped short of it
+	return configure(ctx, lab, mirror) // an earlier command may have been killed before this step
 }
 
-// mirrorParty is the mirror as a machine: it is wired like one.
+// mirrorParty describes the mirror as a Machine, so that Attach can connect it.
 func mirrorParty(lab topology.Lab) topology.Machine {
 	return topology.Machine{Name: topology.Mirror, Interfaces: []topology.Interface{
 		{Name: "eth0", Segment: topology.Fabric, Address: onFabric(lab, lab.Mirror)},
@@ -229,8 +229,8 @@ func Attached(ctx context.Context, lab topology.Lab, m topology.Machine) (bool, 
 	return true, nil
 }
 
-// Destroy removes every namespace and link of the lab, by name alone: it works
-// also when nothing else is known of the lab.
+// Destroy removes every namespace and link of a lab. It needs only the lab's name, so it works even if the saved
+// state is lost.
 func Destroy(ctx context.Context, lab string) error {
 	have, err := links(ctx, "")
 	if err != nil {

@@ -49,15 +49,16 @@ func (r Rate) String() string {
 	}
 }
 
-// queueing is the token bucket for a rate: 20 ms worth of burst, which is more
-// than a timer tick at any HZ and too little to show in a transfer of a second;
-// 100 ms of queue, as a switch's port has.
+// queueing returns the tc arguments of a token bucket filter for the rate. The burst is 20 ms of traffic: longer
+// than any kernel timer tick, but negligible in a one-second transfer. The queue holds 100 ms, like a switch
+// port.
 func (r Rate) queueing() string {
 	burst := max(int64(r)/8/50, 16*1024)
 	return fmt.Sprintf("tbf rate %dbit burst %d latency 100ms", int64(r), burst)
 }
 
-// Shape limits what a party sends and receives, each to the rate.
+// Shape limits the bandwidth of a party (a network endpoint of the lab, such as a machine) to rate in each
+// direction.
 func Shape(ctx context.Context, lab topology.Lab, party string, rate Rate) error {
 	ports, err := partyPorts(lab, party)
 	if err != nil {
@@ -65,7 +66,7 @@ func Shape(ctx context.Context, lab topology.Lab, party string, rate Rate) error
 	}
 	var errs []error
 	for n, port := range ports {
-		// What leaves the bridge by the port is what the party receives.
+		// A qdisc limits outgoing traffic, so the one on the bridge port limits what the party receives.
 		errs = append(errs, setQueue(ctx, fabricNS(lab.Name), port, rate))
 		ns, link := Namespace(lab.Name, party), "eth"+strconv.Itoa(n)
 		if party == topology.Admin {
@@ -82,7 +83,7 @@ func Shape(ctx context.Context, lab topology.Lab, party string, rate Rate) error
 func setQueue(ctx context.Context, namespace, link string, rate Rate) error {
 	args := []string{"qdisc", "replace", "dev", link, "root"}
 	if rate == 0 {
-		args = append(args, "noqueue") // what a veth has of its own
+		args = append(args, "noqueue") // the default qdisc of a veth
 	} else {
 		args = append(args, strings.Fields(rate.queueing())...)
 	}

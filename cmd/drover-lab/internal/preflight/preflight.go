@@ -40,8 +40,8 @@ type Wanted struct {
 	CacheFull bool   // the cache needs no more space
 }
 
-// Room on disk, in bytes: what a cold build leaves behind with Go's own caches,
-// and what one machine writes until a cluster runs on it.
+// Required space, in bytes. cacheRoom is the disk space for a first build, including Go's caches. machineRoom is
+// the disk space for one machine with a cluster installed.
 const (
 	cacheRoom   = 12 << 30
 	machineRoom = 512 << 20
@@ -63,7 +63,7 @@ func Check(ctx context.Context, w Wanted) error {
 	}
 	var found Error
 	found = append(found, tools()...)
-	if len(found) == 0 { // the kernel is asked with those tools
+	if len(found) == 0 { // the kernel checks need those tools
 		found = append(found, kernel(ctx, w.StateDir)...)
 	}
 	found = append(found, room(w)...)
@@ -99,7 +99,7 @@ func tools() []Obstacle {
 	return found
 }
 
-// kernel tries each feature out in namespaces that vanish with the attempt.
+// kernel tests each required kernel feature in a temporary namespace.
 func kernel(ctx context.Context, stateDir string) []Obstacle {
 	var found []Obstacle
 	if _, err := cgroup.Open(); err != nil {
@@ -122,10 +122,9 @@ func kernel(ctx context.Context, stateDir string) []Obstacle {
 	return append(found, overlay(ctx, stateDir)...)
 }
 
-// overlay tries a mount where machines' disks will be: not every file system
-// can carry one.
+// overlay tests an overlay mount on the file system of stateDir, because not every file system supports one.
 func overlay(ctx context.Context, stateDir string) []Obstacle {
-	// The script cleans up, not this process: it may be killed meanwhile.
+	// The script cleans up after itself, in case this process is killed.
 	const script = `
 		dir=$(mktemp -d -p "$1" .drover-lab-probe-XXXXXX) || exit 3
 		trap 'cd / && umount "$dir/root"; rm -rf "$dir"' EXIT
@@ -179,7 +178,7 @@ func room(w Wanted) []Obstacle {
 	return found
 }
 
-// addresses finds what this machine already has on the lab's network.
+// addresses reports routes of this machine that conflict with the lab's network.
 func addresses(ctx context.Context, lab topology.Lab) []Obstacle {
 	out, err := exec.CommandContext(ctx, "ip", "-4", "-o", "route", "show", "table", "all").Output()
 	if err != nil {

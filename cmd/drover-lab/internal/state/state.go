@@ -30,15 +30,15 @@ type Dir struct {
 // Lab is the directory of the lab of that name, which need not exist.
 func (r Root) Lab(name string) Dir { return Dir{Root: r, Lab: name} }
 
-// Labs are the names of the labs that have left anything on disk.
+// Labs returns the names of the labs that have a directory.
 func (r Root) Labs() ([]string, error) {
 	return r.names(func(e fs.DirEntry) (string, bool) {
 		return e.Name(), e.IsDir() && e.Name()[0] != '.'
 	})
 }
 
-// Begun are the names of labs that a command has worked on: also those whose up
-// was killed before it wrote anything but its lock.
+// Begun returns the names of the labs that have a lock file. This includes a lab whose `drover-lab up` was
+// killed before it created the directory.
 func (r Root) Begun() ([]string, error) {
 	return r.names(func(e fs.DirEntry) (string, bool) {
 		name, ok := strings.CutSuffix(strings.TrimPrefix(e.Name(), "."), ".lock")
@@ -79,7 +79,7 @@ func (d Dir) SSHConfig() string { return d.Path("ssh_config") }
 // KnownHosts lists the host keys of every machine.
 func (d Dir) KnownHosts() string { return d.Path("known_hosts") }
 
-// Key is the private key every machine of the lab lets in.
+// Key returns the path of the SSH private key that all machines of the lab accept.
 func (d Dir) Key() string { return d.Path("id_ed25519") }
 
 func (d Dir) file() string { return d.Path("lab.json") }
@@ -87,7 +87,7 @@ func (d Dir) file() string { return d.Path("lab.json") }
 // ErrNoLab means that the lab's lab.json does not exist.
 var ErrNoLab = errors.New("no such lab")
 
-// Load reads what the lab is; ErrNoLab when there is none.
+// Load reads the lab's topology from lab.json. It returns ErrNoLab if the file is missing.
 func (d Dir) Load() (topology.Lab, error) {
 	var lab topology.Lab
 	content, err := os.ReadFile(d.file())
@@ -103,7 +103,7 @@ func (d Dir) Load() (topology.Lab, error) {
 	return lab, nil
 }
 
-// Save writes what the lab is, unless the file says so already.
+// Save writes the lab's topology to lab.json, unless it is unchanged.
 func (d Dir) Save(lab topology.Lab) error {
 	content, err := json.MarshalIndent(lab, "", "  ")
 	if err != nil {
@@ -119,6 +119,6 @@ func (d Dir) Save(lab topology.Lab) error {
 	return nil
 }
 
-// LockPath is the file to lock before changing the lab. It lies beside the lab's
-// directory, so that removing the one does not remove the other.
+// LockPath returns the file to lock before changing the lab. It is outside the lab's directory, so that the
+// directory can be removed while the lock is held.
 func (d Dir) LockPath() string { return filepath.Join(string(d.Root), "."+d.Lab+".lock") }

@@ -9,17 +9,17 @@ import (
 	"slices"
 )
 
-// Host is what an inventory says of one machine, as far as a lab needs it.
+// Host holds the inventory settings of one machine that a lab needs.
 type Host struct {
 	Name    string
 	Role    Role // Master, Node or Router
 	Address netip.Addr
-	Without []string // packages this machine is made without
-	Debian  string   // its release; 12 unless written
+	Without []string // packages to remove from the machine's image
+	Debian  string   // Debian release; "" means 12
 }
 
-// clientNetworks is where the clients' segments come from: RFC 2544's
-// benchmarking range, which no inventory of real machines uses.
+// clientNetworks is the address range of the networks between routers and their test clients. It is RFC 2544's
+// benchmarking range, which real inventories do not use.
 var clientNetworks = netip.MustParsePrefix("198.18.0.0/15")
 
 // maxName keeps "drover-lab.LAB.MACHINE" and the machine's host name within
@@ -28,8 +28,9 @@ const maxName = 24
 
 var labName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
 
-// Build computes the lab of an inventory. Hosts keep their order; each router
-// gets a client. Errors name every host that cannot be placed.
+// Build computes a lab's topology from the hosts of an inventory. All hosts are placed, in order, on one
+// network, called the fabric. Each router also gets a client machine on a separate network. The error names the
+// hosts that cannot be placed.
 func Build(name, inventory string, hosts []Host) (Lab, error) {
 	if !labName.MatchString(name) || len(name) > maxName {
 		return Lab{}, fmt.Errorf("lab name %q: at most %d lower-case letters, digits and inner hyphens", name, maxName)
@@ -82,8 +83,7 @@ func (l *Lab) add(h Host) {
 	l.Machines = append(l.Machines, m, client)
 }
 
-// WithPuppet is the lab with a Puppet server, on the highest address that is free; a
-// lab that has one stays as it is.
+// WithPuppet returns the lab with a Puppet server at the highest free address, unless it already has one.
 func (l Lab) WithPuppet() (Lab, error) {
 	if have, ok := l.Machine(PuppetServer); ok {
 		if have.Role != Puppet {
@@ -104,8 +104,8 @@ func (l Lab) WithPuppet() (Lab, error) {
 	return l, nil
 }
 
-// GatewayRoutes are the routes only the gateway knows: each client's network by
-// its router, so that answers find their way back.
+// GatewayRoutes returns the gateway's routes to each client network, via that client's router. Replies to
+// clients need them.
 func (l Lab) GatewayRoutes() []Route {
 	var routes []Route
 	for _, m := range l.Machines {
@@ -119,9 +119,8 @@ func (l Lab) GatewayRoutes() []Route {
 	return routes
 }
 
-// Extend is the lab with the hosts of an inventory that it does not hold yet.
-// Machines it has are left as they are, also when the inventory no longer names
-// them; a changed address or role of a machine that exists is an error.
+// Extend returns the lab with the new ones among hosts added. Existing machines stay, even if hosts no longer
+// lists them. Changing the address or role of an existing machine is an error.
 func (l Lab) Extend(hosts []Host) (Lab, error) {
 	if err := checkHosts(hosts); err != nil {
 		return Lab{}, err
@@ -186,8 +185,8 @@ func checkHosts(hosts []Host) error {
 	return errors.Join(errs...)
 }
 
-// fabricPrefix is the smallest network that holds all hosts, no smaller than a
-// /24 and no larger than a /16: an inventory names addresses, not networks.
+// fabricPrefix returns the smallest network between a /24 and a /16 that contains all hosts. It must be derived,
+// because an inventory has only the hosts' addresses.
 func fabricPrefix(hosts []Host) (netip.Prefix, error) {
 	if len(hosts) == 0 {
 		return netip.Prefix{}, errors.New("the inventory has no machine")
@@ -224,7 +223,7 @@ func commonBits(a, b netip.Addr) int {
 	return 32
 }
 
-// freeFromTop are the three highest usable addresses no host has.
+// freeFromTop returns up to three free addresses of p, the highest first.
 func freeFromTop(p netip.Prefix, hosts []Host) []netip.Addr {
 	used := map[netip.Addr]bool{}
 	for _, h := range hosts {

@@ -1,8 +1,7 @@
-// Package topology says what a lab is made of: the machines, the network
-// segments between them and every address, as plain data computed from an
-// inventory. It touches nothing; the packages that build read it.
+// Package topology computes a lab's machines, network segments and addresses from an inventory. The result is
+// plain data, from which other packages create the lab.
 //
-// The network of a lab:
+// The main segment is called the fabric. Each router stands in for a BIG-IP and has a test client behind it:
 //
 //	admin (this machine)   mirror        kube-master-1 … kube-node-n
 //	      │                  │                 │
@@ -11,9 +10,8 @@
 //	                                                 │          │
 //	                                          f5-a-client  f5-b-client
 //
-// A lab that has a Puppet server has it on the fabric, too.
+// The optional Puppet server is also on the fabric.
 //
-// Machines have the gateway as their default route, and it alone knows the way
-// back to the clients; it never learns a pod route. So a client reaches a pod
-// only when its router has learned the pod's block.
+// Masters and nodes use the gateway as their default route. The gateway has routes to the clients, but none to
+// pods. So a client can reach a pod only if its router has learned the pod's address block over BGP.
 package topology

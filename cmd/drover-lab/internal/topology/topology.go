@@ -8,7 +8,7 @@ import (
 	"net/netip"
 )
 
-// Role is what a machine stands for.
+// Role is the function of a machine in the lab.
 type Role string
 
 // The roles of a lab's machines.
@@ -16,14 +16,14 @@ const (
 	Master Role = "kube-master"
 	Node   Role = "kube-node"
 	Router Role = "router" // stands in for a BIG-IP
-	Client Role = "client" // a caller behind a router
+	Client Role = "client" // sends test traffic through a router
 	Puppet Role = "puppet" // the machines' Puppet server, and the host drover runs on
 )
 
-// A party is an endpoint on the lab's network. These parties are not machines, and their names are
-// reserved.
+// A party is an endpoint on the lab's network. These parties are not machines, and their names are reserved. The
+// fabric is the lab's main network, which connects all machines except the clients.
 const (
-	Admin   = "admin"   // this machine, on the fabric by a link of its own
+	Admin   = "admin"   // the host that runs the lab
 	Mirror  = "mirror"  // the artifact mirror and image registry
 	Gateway = "gateway" // the fabric's default gateway
 	Fabric  = "fabric"  // the namespace that holds the bridges
@@ -39,7 +39,7 @@ const (
 	RegistryPort = 5000
 )
 
-// Lab is everything a lab consists of.
+// Lab describes the machines, networks and addresses of a lab.
 type Lab struct {
 	Name      string     `json:"name"`
 	Inventory string     `json:"inventory"` // its path, for messages
@@ -64,7 +64,7 @@ type Machine struct {
 	Interfaces []Interface `json:"interfaces"` // the first is the machine's own address
 	Routes     []Route     `json:"routes,omitempty"`
 	Without    []string    `json:"without,omitempty"` // packages taken off the image
-	Debian     string      `json:"debian,omitempty"`  // its release; 12 unless written
+	Debian     string      `json:"debian,omitempty"`  // Debian release; "" means 12
 }
 
 // Interface is a machine's link into a segment.
@@ -128,14 +128,13 @@ func (l Lab) RouterOf(client Machine) (Machine, bool) {
 	return Machine{}, false
 }
 
-// Port is the name of the bridge port of a party's n-th interface. Interface
-// names hold 15 bytes, less than a host name, so it is a digest of the names;
-// the interface's alias says which party it is.
+// Port returns the name of the bridge port for a party's n-th interface. The name is a hash, because interface
+// names are limited to 15 bytes. The port's alias holds the party's name.
 func (l Lab) Port(party string, n int) string {
 	return "p" + digest(l.Name, party, fmt.Sprint(n))[:10]
 }
 
-// AliasPrefix and the lab's name are the alias of its AdminLink.
+// AliasPrefix, followed by the lab's name, is the alias of the AdminLink interface.
 const AliasPrefix = "drover-lab:"
 
 // AdminLink is the name of this machine's interface on the lab's fabric.
@@ -150,7 +149,7 @@ func (l Lab) MAC(party string, n int) net.HardwareAddr {
 	return mac
 }
 
-// MachineID is a machine's /etc/machine-id: one of its own, stable for the lab.
+// MachineID returns a unique, stable /etc/machine-id for the named machine.
 func (l Lab) MachineID(name string) string { return digest("machine-id", l.Name, name)[:32] }
 
 func digest(parts ...string) string {

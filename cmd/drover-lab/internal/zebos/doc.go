@@ -1,12 +1,10 @@
-// Package zebos is the fixed translation between the ZebOS dialect a BIG-IP's
-// imish speaks and the FRRouting a lab router runs.
+// Package zebos translates between the commands of ZebOS, the routing suite behind a BIG-IP's imish shell, and
+// those of FRRouting (FRR), which runs on a lab router.
 //
-// One table (table.go) defines, for every ZebOS command, the block it is valid in, its FRR equivalent, and
-// its form in FRR's running configuration. All other commands are rejected: a lab router that accepted
-// FRR's dialect would let drover ship configuration that no BIG-IP understands.
+// One table (table.go) defines, for every ZebOS command, the block it is valid in, its FRR equivalent, and its
+// form in FRR's running configuration. All other commands are rejected: a lab router that accepted FRR's syntax
+// would let tests pass with configuration that a BIG-IP rejects.
 //
-// The package is pure: it starts no process and opens no connection. All state
-// lives in FRR; the two things FRR cannot hold (that a setting equal to FRR's
-// default was made, and "bgp extended-asn-cap") are encoded in FRR's own
-// configuration, see [State] and the table.
+// The package starts no process, opens no connection and stores no state. Even settings that FRR lacks, such as
+// "bgp extended-asn-cap", are encoded in FRR's configuration; see [State] and the table.
 package zebos

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Verb is a command of ZebOS's exec mode.
+// Verb identifies a command of the exec (non-configuration) mode of ZebOS, the BIG-IP's routing suite.
 type Verb int
 
 // The exec commands a lab router knows.
@@ -28,14 +28,14 @@ const (
 	ShowInterfaces
 )
 
-// Command is an exec command that was understood.
+// Command is a parsed exec command.
 type Command struct {
 	Verb   Verb
 	Target string // the address, prefix or protocol named
 	Line   int
 }
 
-// privileged verbs need "enable" first.
+// privileged reports whether the command requires "enable" first.
 func (v Verb) privileged() bool {
 	return v == Configure || v == Write || v == ShowRunning || v == ShowRunningBGP
 }

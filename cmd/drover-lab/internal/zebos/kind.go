@@ -9,18 +9,20 @@ import (
 	"strings"
 )
 
-// marker prefixes the names of FRR objects that stand for ZebOS settings FRR
-// has no line for. No user's object may begin with it.
+// This file parses the argument types in the command patterns (see pattern.go) that translate between ZebOS, the
+// BIG-IP's routing suite, and FRRouting (FRR).
+
+// marker prefixes the names of placeholder FRR objects, which record ZebOS settings that FRR lacks. User-defined
+// names must not begin with it.
 const marker = "zebos:"
 
-// kind is the type of an argument in a pattern. It reads as many words as
-// belong to it and returns the value in the form FRR will show it in, so that
-// what comes back equals what went in.
+// kind is the type of an argument in a pattern. read consumes the argument's words and normalizes the value as
+// FRR does, so that it equals the value that is later read back from FRR.
 type kind interface {
 	read(words []string) (value string, used int, ok bool)
 }
 
-// enum is a keyword among a few; it may be abbreviated, as any keyword.
+// enum is a choice of keywords. It accepts unambiguous abbreviations.
 type enum []string
 
 func (e enum) read(words []string) (string, int, bool) {
@@ -86,9 +88,8 @@ func readPrefixOrAny(w string) (string, bool) {
 	return readPrefix(w)
 }
 
-// readName takes the names of groups, lists and maps. Digits and dots alone
-// are a mistyped address or one of the numbered lists, which have a grammar of
-// their own: neither may become a name.
+// readName parses the name of a peer group, list or route map. It rejects a word of only digits and dots, which
+// is a mistyped address or a numbered list with a different grammar.
 func readName(w string) (string, bool) {
 	if len(w) > 80 || strings.HasPrefix(w, marker) || strings.Trim(w, "0123456789.") == "" {
 		return "", false
@@ -177,7 +178,7 @@ func (communities) read(words []string) (string, int, bool) {
 		as, nn, _ := strings.Cut(w, ":")
 		a, err1 := strconv.ParseUint(as, 10, 16)
 		n, err2 := strconv.ParseUint(nn, 10, 16)
-		if err1 != nil || err2 != nil || a == 0 || a == 65535 { // the ends are reserved; FRR names some of them
+		if err1 != nil || err2 != nil || a == 0 || a == 65535 { // AS 0 and 65535 are reserved
 			break
 		}
 		out = append(out, community{uint32(a<<16 | n), fmt.Sprintf("%d:%d", a, n)})
@@ -192,8 +193,8 @@ func (communities) read(words []string) (string, int, bool) {
 	return strings.Join(texts, " "), used, used > 0
 }
 
-// parseKind reads the kind of "<name:kind>". The table is fixed, so a mistake
-// in it is a bug of ours and panics; a test loads the whole table.
+// parseKind parses the kind in "<name:kind>". It panics on an unknown kind, which is a bug in table.go. A test
+// loads the whole table.
 func parseKind(s string) kind {
 	switch s {
 	case "ip":

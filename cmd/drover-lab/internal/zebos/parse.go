@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// This file parses configuration lines of ZebOS, the BIG-IP's routing suite, by matching them against the rules
+// in table.go. The resulting statements are translated for FRRouting (FRR).
+
 // State is the part of a configuration that affects how further lines are parsed.
 type State struct {
 	AS          uint64 // of the running BGP process; 0 when there is none
@@ -58,7 +61,7 @@ func (e *LineError) Screen(indent int) string {
 	return strings.Repeat(" ", indent+e.Column) + "^\n% Invalid input detected at '^' marker.\n"
 }
 
-// Statement is a configuration line that was understood.
+// Statement is a parsed configuration line.
 type Statement struct {
 	rule    *rule // nil when there is nothing to do
 	args    args
@@ -68,8 +71,7 @@ type Statement struct {
 	fresh   bool     // opens a BGP process that is new
 }
 
-// Parser reads configuration lines one after the other. The zero value stands
-// at the top of an empty configuration.
+// Parser parses configuration lines in order. The zero value is at the top level of an empty configuration.
 type Parser struct {
 	State State
 
@@ -117,8 +119,8 @@ func (p *Parser) Parse(n int, line string) (Statement, error) {
 	if negated {
 		words, cols = words[1:], cols[1:]
 	}
-	// A line of the top level ends the block, as when a configuration is
-	// pasted: ZebOS writes no exit between blocks. Never the other way round.
+	// A top-level command ends the current block, because ZebOS configurations have no "exit" between blocks. A
+	// block's commands are never accepted at the top level.
 	r, m, err := p.find(p.context, words, negated)
 	in := p.context
 	if r == nil && p.context != Global && err.Problem != Ambiguous {
@@ -146,7 +148,7 @@ func (p *Parser) Parse(n int, line string) (Statement, error) {
 		p.Top()
 	}
 	s.block = p.block
-	if in == RouterBGP || in == AddressFamily { // where FRR keeps it, which need not be where it was given
+	if in == RouterBGP || in == AddressFamily { // FRR may need the line in a different block than ZebOS
 		s.block = s.block[:1:1]
 		if r.af {
 			s.block = append(s.block, family)
@@ -156,7 +158,7 @@ func (p *Parser) Parse(n int, line string) (Statement, error) {
 	return s, nil
 }
 
-// find picks the one entry the words mean. Column counts words in the error.
+// find returns the rule that best matches words in context c. In its error, Column is a word index.
 func (p *Parser) find(c Context, words []string, negated bool) (*rule, match, *LineError) {
 	var best []*rule
 	var won match

@@ -4,22 +4,22 @@ import (
 	"strings"
 )
 
-// A pattern is one line's grammar, in either dialect:
+// A pattern is the grammar of one command of ZebOS (the BIG-IP's routing suite) or FRRouting (FRR):
 //
 //	word             a keyword
 //	<name:kind>      an argument
 //	[ … ]            an optional part
 //	~                where the "no" form may end
 //
-// "<name:kind?v>" inside an optional part is left out again when its value is
-// v, the default FRR does not show.
+// In "<name:kind?v>", v is a default that FRR does not print. An optional part whose argument equals v is
+// omitted when the line is rendered.
 type pattern []elem
 
 type elem struct {
 	lit  string // keyword
 	name string // argument
 	kind kind
-	skip string  // the argument's unshown default
+	skip string  // the argument's default, which FRR does not print
 	opt  pattern // optional part
 	stop bool    // ~
 }
@@ -105,8 +105,8 @@ type matcher struct {
 	short   bool
 }
 
-// walk matches p, then whatever follows it, from word i on. rest is the
-// continuation after an optional part.
+// walk matches p against the words from index i. If p is an optional part, rest matches the remainder of the
+// enclosing pattern.
 func (m *matcher) walk(p pattern, i int, fit []byte, got args, rest func(i int) bool) bool {
 	m.reached = max(m.reached, i)
 	if len(p) == 0 {
@@ -127,7 +127,7 @@ func (m *matcher) walk(p pattern, i int, fit []byte, got args, rest func(i int) 
 		if i < len(m.words) && m.walk(e.opt, i, fit, got, next) {
 			return true
 		}
-		for _, o := range e.opt { // undo what a half-matched part noted
+		for _, o := range e.opt { // discard the arguments of a partial match
 			delete(got, o.name)
 		}
 		return next(i)
@@ -181,14 +181,14 @@ func (m *matcher) argument(k kind, i int, fit []byte) (string, int, bool) {
 	return v, used, true
 }
 
-// render writes the line with these arguments; cut ends it at ~.
+// render formats the pattern with the arguments a. If cut is set, the line ends at the ~ marker.
 func (p pattern) render(a args, cut bool) string {
 	words, _ := p.words(a, cut)
 	return strings.Join(words, " ")
 }
 
-// words reports false when an argument is missing: then an optional part is
-// left out.
+// words is like render, but returns the separate words, and false if a required argument is missing. It omits
+// optional parts with missing arguments.
 func (p pattern) words(a args, cut bool) ([]string, bool) {
 	var out []string
 	for _, e := range p {

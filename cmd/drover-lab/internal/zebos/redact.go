@@ -6,9 +6,8 @@ import (
 
 const hidden = "***"
 
-// Redact returns the line as it may be shown in a message. It errs on the
-// safe side: a mistyped "password" must not give its secret away either, so
-// after an unknown word a neighbor's line is cut.
+// Redact masks the secrets in a router configuration line, for use in messages. In a "neighbor" line it also
+// masks everything after an unknown keyword, which could be a mistyped "password".
 func Redact(line string) string {
 	words := strings.Fields(line)
 	for i, w := range words[:max(0, len(words)-1)] {
@@ -27,7 +26,7 @@ func Redact(line string) string {
 	return strings.Join(words, " ")
 }
 
-// harmless reports whether the word is a neighbor's keyword, in full, that takes no secret.
+// harmless reports whether word is an unabbreviated keyword of the "neighbor" command that takes no secret.
 func harmless(word string) bool {
 	if word == "password" {
 		return false
@@ -40,7 +39,7 @@ func harmless(word string) bool {
 	return false
 }
 
-// scrub takes the secrets of a batch out of what FRR printed about it.
+// scrub masks the given secrets in text, which is output of FRRouting.
 func scrub(text string, secrets []string) string {
 	for _, s := range secrets {
 		text = strings.ReplaceAll(text, s, hidden)

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Running is FRR's running configuration, translated to ZebOS syntax.
+// Running is the running configuration of FRRouting (FRR), translated to the syntax of ZebOS, the BIG-IP's
+// routing suite.
 type Running struct {
 	State   State
 	Unknown []string // lines without a ZebOS equivalent, with secrets redacted
@@ -36,8 +37,8 @@ type section struct {
 	items []item
 }
 
-// silent lists the FRR lines that are hidden because a BIG-IP has no equivalent: FRR's boilerplate,
-// the companions (see table.go) and block ends.
+// silent lists the FRR lines that are hidden because a BIG-IP has no equivalent: boilerplate and block ends.
+// isSilent also hides the companions, the lines that give FRR the defaults of ZebOS (see table.go).
 var silent = []string{
 	"frr version ", "frr defaults ", "hostname ", "Building configuration...", "Current configuration:",
 	"no ip forwarding", "no ipv6 forwarding", "ip forwarding", "ipv6 forwarding", "service integrated-vtysh-config",
@@ -83,8 +84,8 @@ func ParseRunning(text string) Running {
 	return r
 }
 
-// expand writes out what FRR leaves out because it is its default, where
-// ZebOS's default is another.
+// expand splits FRR's configuration into lines, and adds the default settings that FRR omits but that differ
+// from ZebOS's defaults.
 func expand(text string) []string {
 	var out, block []string
 	inBGP := false
@@ -121,10 +122,10 @@ func expandBGP(block []string) []string {
 	switch graceful := slices.Contains(block, "bgp graceful-restart"); {
 	case graceful && !has(restart):
 		implied = append(implied, restart+"120")
-	case !graceful: // the time alone says nothing
+	case !graceful: // restart-time has no effect without graceful restart
 		block = slices.DeleteFunc(block, func(l string) bool { return strings.HasPrefix(l, restart) })
 	}
-	// The pair is read by its second line.
+	// FRR has two lines for graceful restart. Only the restart-time line is translated.
 	block = slices.DeleteFunc(block, func(l string) bool { return l == "bgp graceful-restart" })
 	return slices.Insert(block, 1, implied...)
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// neighbor is one of FRR's "show ip bgp neighbors json".
+// neighbor is one entry in the output of "show ip bgp neighbors json" in FRRouting (FRR).
 type neighbor struct {
 	RemoteAS    uint32 `json:"remoteAs"`
 	LocalAS     uint32 `json:"localAs"`
@@ -72,7 +72,7 @@ type neighborTCP struct {
 
 const ipv4Unicast = "ipv4Unicast"
 
-// BGPNeighbors renders "show ip bgp neighbors", of all or of one.
+// BGPNeighbors converts FRR's JSON to the "show ip bgp neighbors" output of ZebOS, the BIG-IP's routing suite.
 func BGPNeighbors(neighborsJSON []byte) (string, error) {
 	var raw map[string]json.RawMessage
 	if err := decode(neighborsJSON, &raw); err != nil {
@@ -145,7 +145,7 @@ func (n neighbor) writeCapabilities(b *strings.Builder) {
 	}
 }
 
-// exchange puts FRR's "advertisedAndReceivedNew" into ZebOS's words.
+// exchange translates FRR's state of a BGP capability, such as "advertisedAndReceivedNew", to ZebOS's wording.
 func exchange(frr string) string {
 	switch {
 	case strings.HasPrefix(frr, "advertisedAndReceived"):

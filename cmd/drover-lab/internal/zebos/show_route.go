@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// route is one of FRR's "show ip route json".
+// route is one entry in the output of "show ip route json" in FRRouting (FRR).
 type route struct {
 	Prefix   string `json:"prefix"`
 	Protocol string `json:"protocol"`
@@ -33,8 +33,8 @@ const routeCodes = `Codes: K - kernel, C - connected, S - static, R - RIP, B - B
 
 `
 
-// Routes renders "show ip route", and with a protocol "show ip route bgp" and
-// the like. Only routes in use are shown, as on a BIG-IP.
+// Routes converts FRR's JSON to a BIG-IP's "show ip route" output, which lists only selected routes. If protocol
+// is set, such as "bgp", only the routes of that protocol are shown.
 func Routes(routesJSON []byte, protocol string) (string, error) {
 	var all map[string][]route
 	if err := decode(routesJSON, &all); err != nil {

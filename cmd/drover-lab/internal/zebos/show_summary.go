@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// bgpTable is FRR's "show ip bgp json", also of one neighbor's routes.
+// bgpTable is the output of "show ip bgp json" in FRRouting (FRR). The routes of a single neighbor have the same
+// format.
 type bgpTable struct {
 	TableVersion int               `json:"tableVersion"`
 	RouterID     string            `json:"routerId"`
@@ -55,9 +56,9 @@ type summaryPeer struct {
 // NoBGP is what a show command says without a BGP process.
 const NoBGP = "% BGP is not running\n"
 
-// BGPSummary renders "show ip bgp summary" from FRR's JSON of the same command
-// and, for the number of AS paths, of "show ip bgp". FRR does not tell how many
-// communities it holds; the lab prints 0.
+// BGPSummary renders "show ip bgp summary" in the format of ZebOS, the BIG-IP's routing suite. summaryJSON is
+// FRR's output for that command. tableJSON is its output for "show ip bgp", used to count AS paths. FRR does not
+// report the number of communities, so it is always 0.
 func BGPSummary(summaryJSON, tableJSON []byte) (string, error) {
 	var s summary
 	if err := decode(summaryJSON, &s); err != nil {
@@ -144,7 +145,7 @@ func (p path) row(network string) string {
 	if len(p.Nexthops) > 0 {
 		hop = p.Nexthops[0].IP
 	}
-	if len(network) > 16 { // ZebOS breaks the line rather than the columns
+	if len(network) > 16 { // ZebOS wraps after a long prefix to keep the columns aligned
 		network += "\n" + strings.Repeat(" ", 20)
 	} else {
 		network = fmt.Sprintf("%-17s", network)
@@ -170,7 +171,7 @@ func optional(v *uint32) string {
 	return fmt.Sprint(*v)
 }
 
-// decode reads FRR's JSON; what is not JSON is FRR's message.
+// decode parses FRR's JSON. Other output is a message from FRR, so the error quotes it.
 func decode(data []byte, into any) error {
 	if len(strings.TrimSpace(string(data))) == 0 {
 		return nil

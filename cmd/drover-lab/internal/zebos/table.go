@@ -5,6 +5,9 @@ import (
 	"sync"
 )
 
+// This file has the table that maps configuration commands of ZebOS (the BIG-IP's routing suite, whose shell is
+// imish) to those of FRRouting (FRR), and back.
+
 // Context is the kind of configuration block that a line is in.
 type Context int
 
@@ -33,32 +36,31 @@ const (
 
 // entry is one row of the table. Patterns are in the language of pattern.go.
 type entry struct {
-	in    Context // where ZebOS wants the line
+	in    Context // the block in which ZebOS accepts the line
 	zebos string
-	frr   string // FRR's form; "" means the same, "-" that FRR needs no line; lines are separated by "\n"
-	back  string // FRR's line this one is read back from; "" means frr
+	frr   string // FRR's lines, separated by "\n"; "" means the same as zebos, "-" means none
+	back  string // the form in FRR's running configuration; "" means the same as frr
 	no    string // FRR's form of "no …"; "" means "no " and frr up to its ~
 	opens Context
 	use   use
 	af    bool // FRR keeps it inside address-family ipv4 unicast
-	inAF  bool // ZebOS takes it there as well
+	inAF  bool // ZebOS also accepts the line inside the address family
 }
 
-// The order within a context is the order of "show running-config".
+// entries is the translation table. Within a context, it is in the order of "show running-config".
 //
-// Where ZebOS's and FRR's defaults differ (timers, restart-time, max-paths),
-// "router bgp" sets ZebOS's for a new process, "no" goes back to them, and the
-// way back hides them; see expand in running.go for the opposite direction.
+// Some defaults differ between ZebOS and FRR (timers, restart-time, max-paths). The translation sets ZebOS's
+// defaults explicitly, restores them on "no", and hides them in the running configuration. See expand in
+// running.go for how FRR's defaults are made visible.
 var entries = []entry{
 	// TMOS manages the host name, so it is accepted but never shown.
 	{in: Global, zebos: "hostname <name:word>", use: inputOnly, no: "-"},
-	// Secrets are shown as they are, as on a BIG-IP with this line, which is always shown.
+	// Only the "no" form is supported: passwords are always shown in clear text.
 	{in: Global, zebos: "service password-encryption", frr: "-", no: "-", use: noOnly},
 	{in: Global, zebos: "log syslog", back: "log syslog [ <level:word> ]"},
 	{in: Global, zebos: "log record-priority"},
-	// FRR always offers four-byte AS numbers and has no line to remember this
-	// one by. It is kept as an empty route-map, so that it lives, is saved and
-	// is lost exactly as the rest of FRR's configuration; a side file could disagree.
+	// FRR always supports four-byte AS numbers and has no such setting. An empty route-map records it, so that
+	// it is saved or lost together with the rest of FRR's configuration. A separate file could get out of sync.
 	{in: Global, zebos: extendedASN,
 		frr: "route-map " + marker + "extended-asn-cap permit 65535\nexit", back: "route-map " + marker + "extended-asn-cap permit 65535",
 		no: "no route-map " + marker + "extended-asn-cap"},
@@ -107,7 +109,7 @@ var entries = []entry{
 	{in: RouterBGP, zebos: "neighbor <peer:peer> advertisement-interval ~ <seconds:0..600>"},
 	{in: RouterBGP, zebos: "neighbor <peer:peer> allowas-in ~ [ <n:1..10?3> ]", af: true, inAF: true},
 	{in: RouterBGP, zebos: "neighbor <peer:peer> as-override", af: true, inAF: true},
-	// FRR 8.4 loses this on a peer-group older than the global setting, so a group is refused.
+	// Peer groups are rejected: FRR 8.4 loses this setting on a group created before the global setting.
 	{in: RouterBGP, zebos: "neighbor <peer:ip> capability graceful-restart", frr: "neighbor <peer:ip> graceful-restart", inAF: true},
 	{in: RouterBGP, zebos: "neighbor <peer:peer> default-originate ~ [ route-map <map:name> ]", af: true, inAF: true},
 	{in: RouterBGP, zebos: "neighbor <peer:peer> description ~ <text:text>"},
@@ -145,18 +147,18 @@ var entries = []entry{
 
 const extendedASN = "bgp extended-asn-cap"
 
-// family is the block FRR keeps af entries in.
+// family opens the FRR block for the entries that have af set.
 const family = "address-family ipv4 unicast"
 
-// companions bring a new BGP process to ZebOS's defaults: no policy is asked
-// of eBGP, networks are announced without a route to them, 30/90 s timers and
-// a single path. On the way back they are hidden.
+// companions are the FRR lines that give a new BGP process ZebOS's defaults: eBGP needs no policy, networks are
+// announced without a route to them, timers are 30/90 s, and a single path is used. They are hidden in the
+// running configuration.
 var companions = struct{ session, family []string }{
 	session: []string{"no bgp ebgp-requires-policy", "no bgp network import-check", "timers bgp 30 90"},
 	family:  []string{"maximum-paths 1", "maximum-paths ibgp 1"},
 }
 
-// rule is an entry with its patterns read.
+// rule is an entry with its patterns parsed.
 type rule struct {
 	entry
 	rank      int
@@ -186,7 +188,7 @@ var rules = sync.OnceValue(func() []*rule {
 	return out
 })
 
-// commands are FRR's lines for the statement, without the block they stand in.
+// commands returns the FRR lines for a statement, without the lines that open its enclosing block.
 func (r *rule) commands(a args, negated bool) []string {
 	if !negated {
 		if r.frr == "-" {

@@ -1,3 +1,3 @@
-// Package fetch downloads release files and refuses what does not match the
-// digest upstream publishes for it, or the one that is pinned here.
+// Package fetch downloads release files and verifies them against the SHA-256 digests that upstream publishes or
+// that drover-lab pins.
 package fetch

@@ -23,7 +23,8 @@ const stall = time.Minute
 
 // Source is where release files are fetched from.
 type Source struct {
-	// Mirror holds the files under MIRROR/HOST/PATH; empty means HOST itself.
+	// Mirror is the base URL of a mirror that serves files as MIRROR/HOST/PATH. If it is empty, files are
+	// downloaded from upstream.
 	Mirror string
 	Client *http.Client
 	// Stall overrides the default of one minute without data.
@@ -33,8 +34,7 @@ type Source struct {
 // File is one release file: Path begins with the host that publishes it.
 type File struct {
 	Path string
-	// Sums is the path of the file in which upstream publishes the digest,
-	// empty when it publishes none: then Pinned has to be set.
+	// Sums is the path of upstream's checksum file. If there is none, Sums is empty and Pinned must be set.
 	Sums string
 	// Pinned is the SHA-256 known beforehand, if any.
 	Pinned string
@@ -92,9 +92,9 @@ func (s Source) url(path string) string {
 	return "https://" + path
 }
 
-// published is the digest of f in upstream's file of digests.
+// published returns the digest of f from upstream's checksum file.
 func (s Source) published(ctx context.Context, f File) (string, error) {
-	limit := cmp.Or(s.Stall, stall) // a file of a few lines takes no longer
+	limit := cmp.Or(s.Stall, stall) // the file is tiny, so this limits the whole request
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("nothing arrived for %v", limit))
 	defer cancel()
 	body, _, err := s.open(ctx, f.Sums)
@@ -133,8 +133,7 @@ func isSum(s string) bool {
 	return err == nil && len(raw) == sha256.Size
 }
 
-// download copies a path to dst and returns its digest; nothing is left of a
-// transfer that fails.
+// download saves the remote file at path to dst and returns its digest. It removes dst if the transfer fails.
 func (s Source) download(ctx context.Context, path, dst string) (digest string, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -1,4 +1,3 @@
-// Package gotool runs the go command so that its result depends on its inputs
-// alone: whatever the caller's environment says about flags, workspaces or
-// experiments is overridden, and only where modules and caches are found is kept.
+// Package gotool runs the go command reproducibly. It overrides the flags, workspaces and experiments in the
+// caller's environment, and keeps only the settings that locate modules and caches.
 package gotool

@@ -40,7 +40,7 @@ type command struct {
 	line   func(string)
 }
 
-// run runs c in a process group of its own, which ends as a whole when ctx does.
+// run runs c in its own process group, and kills the whole group when ctx is canceled.
 func run(ctx context.Context, c command) error {
 	// The kernel sends the death signal when the thread that started the child
 	// ends, so the thread has to last as long as the child.
@@ -69,7 +69,7 @@ func run(ctx context.Context, c command) error {
 	return nil
 }
 
-// readLines hands each line of r to line and returns the last of them.
+// readLines calls the function line for each line of r, and returns the last tailLines lines.
 func readLines(r io.Reader, line func(string)) []string {
 	var tail []string
 	lines := bufio.NewScanner(r)

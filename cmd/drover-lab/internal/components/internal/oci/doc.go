@@ -1,4 +1,3 @@
-// Package oci assembles container images from files, without a container
-// engine, and keeps each as an OCI layout of its own. Equal files make equal
-// digests.
+// Package oci assembles container images from files, without a container engine, and stores each image in its
+// own OCI layout directory. The same input files produce the same image digest.
 package oci

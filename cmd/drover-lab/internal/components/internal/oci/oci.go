@@ -29,8 +29,8 @@ type Spec struct {
 	Config  v1.Config
 }
 
-// Assemble builds the image of s. The layers are read from files in scratch,
-// which have to stay until the image is saved.
+// Assemble builds the image that s describes. It writes a layer into the directory scratch, which the caller
+// must keep until the image is saved.
 func Assemble(scratch string, s Spec) (v1.Image, error) {
 	files := filepath.Join(scratch, "files.tar")
 	if err := tree.WriteFile(files, s.Entries); err != nil {

@@ -10,9 +10,8 @@ import (
 	"time"
 )
 
-// Filter copies the tar archive src to dst without the entries that drop
-// names, and with the one modification time. The names it asks about are clean
-// and have no leading "./".
+// Filter copies the tar archive src to dst, omits the entries for which drop returns true, and gives the others
+// a fixed modification time. The names passed to drop are cleaned and have no leading "./".
 func Filter(dst, src string, drop func(name string) bool) (err error) {
 	in, err := os.Open(src)
 	if err != nil {
@@ -38,7 +37,7 @@ func Filter(dst, src string, drop func(name string) bool) (err error) {
 			continue
 		}
 		h.ModTime = epoch()
-		// Access and change times would need PAX and say when it was built.
+		// Clear the access and change times: they need PAX headers and would differ between builds.
 		h.AccessTime, h.ChangeTime = time.Time{}, time.Time{}
 		if err := copyEntry(tw, h, tr); err != nil {
 			return fmt.Errorf("archive %s: %s: %w", src, h.Name, err)

@@ -15,13 +15,12 @@ import (
 	"time"
 )
 
-// epoch is the modification time of every entry. Zero would be as constant, but
-// some programs (and people) take 1970 for a fault.
+// epoch returns the fixed modification time of all entries. It is not zero, because some programs treat a date
+// in 1970 as an error.
 func epoch() time.Time { return time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC) }
 
-// Entry is one member of an archive. Exactly one of File, Content, Symlink and
-// Hardlink says what it holds; with none of them it is a directory when Mode
-// says so, else an empty file.
+// Entry is one member of an archive. At most one of File, Content, Symlink and Hardlink is set. If none is, the
+// entry is a directory or an empty file, depending on Mode.
 type Entry struct {
 	Name     string // without a leading slash
 	Mode     fs.FileMode
@@ -49,9 +48,8 @@ func Text(name, content string, mode fs.FileMode) Entry {
 // Symlink is a symbolic link to target.
 func Symlink(name, target string) Entry { return Entry{Name: name, Symlink: target, Mode: 0o777} }
 
-// Under is what dir holds, with every name below prefix. The modes of files
-// become 0755 or 0644 by whether they are executable: a module cache is
-// read-only, which says nothing about its files.
+// Under returns entries for the contents of dir, with prefix before each name. Executable files get mode 0755
+// and others 0644, because the read-only modes of the Go module cache should not be copied.
 func Under(prefix, dir string) ([]Entry, error) {
 	var entries []Entry
 	err := filepath.WalkDir(dir, func(p string, d fs.DirEntry, err error) error {
@@ -83,9 +81,8 @@ func Under(prefix, dir string) ([]Entry, error) {
 	return entries, nil
 }
 
-// Write writes entries as a tar archive, sorted by name; a hard link follows
-// the entries it may point at. A directory may be named more than once, anything
-// else is a mistake.
+// Write writes entries as a tar archive, sorted by name, with hard links last so that they follow their targets.
+// A duplicate name is an error, except for directories.
 func Write(w io.Writer, entries []Entry) error {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, func(a, b Entry) int {
