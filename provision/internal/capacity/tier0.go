@@ -6,10 +6,10 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Tier0 runs the checks that need only the inventory, in a fixed order.
+// Tier0 runs the capacity checks that need only the inventory and no access to hosts, in a fixed order.
 func Tier0(c *inventory.Cluster) []Check { return Tier0Of(Inputs{Cluster: c}) }
 
-// Tier0Of is Tier0 when some failure domains are lost.
+// Tier0Of is like Tier0, but assumes that the failure domains (such as racks) in in.Lost are down.
 func Tier0Of(in Inputs) []Check {
 	c := in.Cluster
 	return slices.Concat(

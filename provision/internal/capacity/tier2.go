@@ -18,7 +18,7 @@ type Measured struct {
 	RTT        time.Duration
 	Peer       string
 	Sent, Lost int
-	// NoFsync and NoRTT say why a measurement failed. Silent are the masters that answered no packet.
+	// NoFsync and NoRTT say why a measurement failed. Silent lists the masters that answered no ping.
 	NoFsync, NoRTT string
 	Silent         []string
 
@@ -29,7 +29,8 @@ type Measured struct {
 	Steal       float64 // percent
 }
 
-// Tier2 runs the checks that need measurements, in a fixed order.
+// Tier2 runs the capacity checks that need measurements from the hosts: disk and network latency, clock offset
+// and CPU steal. measured is keyed by host name. The order of the results is fixed.
 func Tier2(c *inventory.Cluster, measured map[string]Measured) []Check {
 	in := Inputs{Cluster: c, Hosts: map[string]HostFacts{}}
 	for name := range measured {
@@ -50,7 +51,7 @@ type judge = func(inventory.Host, Measured) (verdict, bool)
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// from grades a value that must stay below the thresholds.
+// from grades n: Fail if it is at least fail, Warn if it is at least warn, and Pass otherwise.
 func from(n, warn, fail float64) Status {
 	switch {
 	case n >= fail:

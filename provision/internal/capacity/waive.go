@@ -10,21 +10,21 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Waived has the reason for accepting a finding, and the expiry date.
+// Waived records why, and until when, the operator accepts a capacity check that warns or fails.
 type Waived struct {
 	Reason string `json:"reason"`
-	Until  string `json:"until"` // the last day
+	Until  string `json:"until"` // the last day on which the waiver is valid
 }
 
-// The codes of problems with waivers.
+// Diagnostic codes for a waiver that has expired, and for one that matches no finding.
 const (
 	CodeExpired = "capacity-waiver-expired"
 	CodeIdle    = "capacity-waiver-idle"
 )
 
-// Waive marks the checks that the inventory waives: they keep their status but block nothing. It warns
-// about expired and unused waivers. judged reports whether a check ran on all of its subjects; only then
-// can its waiver count as unused.
+// Waive marks the checks that the inventory waives: they keep their status but block nothing. It warns about
+// expired and unused waivers. judged reports whether a check ran on everything that it applies to, such as all
+// hosts; only then can its waiver count as unused.
 func Waive(checks []Check, c *inventory.Cluster, now time.Time, judged func(id string) bool) ([]Check, diag.Problems) {
 	checks = slices.Clone(checks)
 	var notes diag.Problems
@@ -77,7 +77,8 @@ func waiverName(w inventory.Waiver) string {
 	return w.Check + " of " + strings.Join(w.Hosts, ", ")
 }
 
-// UpToTier returns a function that reports whether a check belongs to this tier or a lower one.
+// UpToTier returns a function that reports whether a check belongs to this tier or a lower one. Tiers group
+// checks by the data that they need, from 0 (the inventory only) to 2 (measurements on the hosts).
 func UpToTier(tier int) func(id string) bool {
 	return func(id string) bool { return ruleOf(id).Tier <= tier }
 }

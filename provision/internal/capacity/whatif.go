@@ -15,7 +15,7 @@ import (
 // changes nothing.
 type WhatIf struct {
 	AddNodes  int    // number of kube-nodes to add
-	Like      string // the host that they are copies of
+	Like      string // the existing host that the added nodes are modeled on
 	Remove    []string
 	Lose      []string // failure domains whose hosts are down
 	Workloads []inventory.Workload
@@ -81,7 +81,7 @@ func (w WhatIf) Suppose(in Inputs) Inputs {
 		}
 	}
 	w.lose(&in)
-	if len(w.Remove)+len(w.Lose) > 0 { // the new nodes of their pods are unknown
+	if len(w.Remove)+len(w.Lose) > 0 { // it is unknown where the displaced pods would run
 		in.RunningOn = nil
 	}
 	return in
@@ -114,7 +114,7 @@ func (w WhatIf) grow(in *Inputs) {
 	}
 }
 
-// atMost reduces the running pods, by node, to a total of replicas.
+// atMost returns a copy of running (pod counts by node), reduced so that the total is at most replicas.
 func atMost(running map[string]int, replicas int) map[string]int {
 	out := map[string]int{}
 	for _, node := range slices.Sorted(maps.Keys(running)) {

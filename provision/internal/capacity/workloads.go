@@ -16,7 +16,8 @@ func replicas(c *inventory.Cluster) (n int) {
 	return n
 }
 
-// pods returns how many pods need an address: the declared ones and CoreDNS.
+// pods returns how many pods need an IP address: CoreDNS's, and those of the workloads that the inventory
+// declares for capacity planning.
 func pods(c *inventory.Cluster) int64 { return int64(replicas(c) + c.CoreDNS.Replicas) }
 
 // workloadAddresses checks that the pod network has an address for every declared pod.
@@ -38,12 +39,12 @@ func workloadPods(c *inventory.Cluster) []Check {
 	if len(c.Capacity.Workloads) == 0 {
 		return nil
 	}
-	room := map[string]int64{} // of a failure domain, in pods
+	room := map[string]int64{} // pod capacity by failure domain
 	for _, h := range c.Hosts() {
 		if isTainted(h) {
 			continue
 		}
-		room[domainOf(h)] += int64(h.Kubelet.MaxPods) - 1 // calico-node takes one everywhere
+		room[domainOf(h)] += int64(h.Kubelet.MaxPods) - 1 // calico-node uses one pod slot on every host
 	}
 	names := slices.SortedFunc(maps.Keys(room), func(a, b string) int {
 		return cmp.Or(cmp.Compare(room[b], room[a]), cmp.Compare(a, b))

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Claims are the things that drover is about to change on a host.
+// Claims lists the files, systemd units, packages and sysctls that drover is about to change on a host.
+// Conflicts compares them with what Puppet manages there.
 type Claims struct {
 	Files []string
 	// Gone are files that drover is about to delete.
@@ -39,7 +40,7 @@ func (c Conflict) String() string {
 func Conflicts(m Managed, claims Claims) []Conflict {
 	var all []Conflict
 	for _, r := range m.Resources {
-		if r.parameters["noop"] == "true" { // it only reports
+		if r.parameters["noop"] == "true" { // in noop mode, Puppet changes nothing
 			continue
 		}
 		all = append(all, r.conflictsWith(claims)...)
@@ -100,8 +101,8 @@ func (r Resource) file(c Claims) (all []Conflict) {
 // unitDirs are the directories in which systemd reads drop-ins, from UNIT.d.
 var unitDirs = []string{"/etc/systemd/system", "/run/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"}
 
-// dropIn returns a conflict for a file that adds settings to one of drover's units. That is what
-// drop-ins are for, but it changes drover's configuration.
+// dropIn returns a conflict if the file at the given path is a systemd drop-in for one of drover's units. The
+// conflict is Bearable: a drop-in is a legitimate way to override settings.
 func (r Resource) dropIn(at string, c Claims) []Conflict {
 	unit, is := strings.CutSuffix(path.Base(path.Dir(at)), ".d")
 	if !is || r.parameters["ensure"] == "absent" || path.Ext(at) != ".conf" || !slices.Contains(c.Units, unit) || !slices.Contains(unitDirs, path.Dir(path.Dir(at))) {
@@ -177,7 +178,7 @@ func (r Resource) pkg(c Claims) (all []Conflict) {
 	case gone:
 		return append(all, r.conflict("package "+name, "removes it: ensure => "+ensure)...)
 	case r.Bare, ensure == "", ensure == "present", ensure == "installed", ensure == "held":
-		return all // drover wants it too
+		return all // Puppet and drover both want the package installed
 	}
 	return append(all, Conflict{What: "package " + name, Resource: r, Why: "decides on its version: ensure => " + ensure, Bearable: true})
 }

@@ -16,7 +16,7 @@ type Managed struct {
 	// there is none.
 	From string
 	At   time.Time // modification time of the source
-	// Why says why there is no better source. It is empty if there is no reason.
+	// Why explains why the catalog could not be used. It may be empty.
 	Why string
 }
 
@@ -35,7 +35,8 @@ type Resource struct {
 // parameters are the parameters that are needed to find conflicts.
 type parameters map[string]string
 
-// keptParameters are their names. The parameter content is only kept for files with kernel settings.
+// keptParameters lists the resource parameters that Parse keeps. In addition, "content" is kept for sysctl
+// files.
 var keptParameters = map[string]bool{
 	"path": true, "name": true, "target": true, "incl": true, "ensure": true, "enable": true, "value": true, "key": true,
 	"recurse": true, "recurselimit": true, "purge": true, "ignore": true, "fstype": true, "noop": true, "val": true,
@@ -75,7 +76,7 @@ func Parse(from io.Reader) ([]Resource, error) {
 	}
 	var out []Resource
 	for _, r := range c.Resources {
-		if r.Exported || r.Virtual { // it is for other hosts, or for none
+		if r.Exported || r.Virtual { // such resources are not applied on this host
 			continue
 		}
 		p := parameters{}
@@ -129,7 +130,7 @@ func ParseTitles(from io.Reader) ([]Resource, error) {
 	return out, lines.Err()
 }
 
-// typeName returns a type in the notation of catalogs: Sysctl::Value.
+// typeName capitalizes a type name as catalogs do: sysctl::value becomes Sysctl::Value.
 func typeName(kind string) string {
 	parts := strings.Split(kind, "::")
 	for i, p := range parts {

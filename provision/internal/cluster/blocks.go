@@ -12,16 +12,16 @@ import (
 	"github.com/droverctl/drover/provision/internal/kube"
 )
 
-// Block is an address block that Calico has given to a node.
+// Block is a range of pod addresses that Calico's IPAM has assigned to a node.
 type Block struct {
 	netip.Prefix
-	Confirmed bool // if false, the node has not claimed the block yet or is releasing it, and does not announce it
+	Confirmed bool // false while Calico is still assigning or already releasing the block
 }
 
 // Blocks holds the address blocks by node, including nodes that no longer exist.
 type Blocks map[string][]Block
 
-// Announced returns the blocks that a node announces: the confirmed ones.
+// Announced returns the blocks that a node advertises over BGP, which are the confirmed ones.
 func (b Blocks) Announced(node string) (all []netip.Prefix) {
 	for _, one := range b[node] {
 		if one.Confirmed {

@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/trust"
 )
 
-// ErrNoCluster is returned as long as no master has a cluster.
+// ErrNoCluster is returned for requests that are made before the cluster exists. See Client.Open.
 var ErrNoCluster = errors.New("there is no cluster yet")
 
 // Master is a connected master.
@@ -26,13 +26,14 @@ type Master struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Client is a client of a cluster. It is safe for concurrent use.
+// Client reaches a cluster's API servers and etcd through the SSH connections to its masters. It is safe for
+// concurrent use.
 type Client struct {
 	Masters Masters // the connected masters
 	Port    uint16  // of the API servers
 	Bundle  *trust.Bundle
 	Now     func() time.Time
-	// Permit is called before each write. nil permits all writes.
+	// Permit is called before each write, and may refuse the write or set its deadline. nil permits all writes.
 	Permit func(context.Context) (context.Context, context.CancelFunc, error)
 
 	mu       sync.Mutex
@@ -129,7 +130,7 @@ func (a *Client) CanStopAPIServer(ctx context.Context, master string, others []s
 		}
 	}
 	switch err := a.Ready(ctx, master); {
-	case host.Lost(err): // it may still serve others
+	case host.Lost(err): // SSH failed, but the API server may still be serving other clients
 		return fmt.Errorf("cannot tell whether it is needed: %w", err)
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrOutOfService, err)

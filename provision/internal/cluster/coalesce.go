@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// coalescer coalesces concurrent requests: a thousand hosts that wait for their own Node would
-// otherwise list all nodes a thousand times. The zero value is ready to use.
+// coalescer merges identical concurrent API requests into one. Without it, waiting for a thousand Nodes in
+// parallel would list all nodes a thousand times. The zero value is ready to use.
 type coalescer struct {
 	mu            sync.Mutex
 	running, next map[string]*request
@@ -18,8 +18,8 @@ type request struct {
 	err    error
 }
 
-// do returns an answer to a request that was sent after the call, so that it includes the
-// caller's last change.
+// do returns the result of ask, shared among concurrent callers that pass the same key, what. A caller never
+// joins a request that is already in flight, so the result reflects the caller's earlier writes.
 func (q *coalescer) do(ctx context.Context, what string, ask func(context.Context) (any, error)) (any, error) {
 	q.mu.Lock()
 	if q.next == nil {
@@ -29,7 +29,7 @@ func (q *coalescer) do(ctx context.Context, what string, ask func(context.Contex
 	if one == nil {
 		one = &request{done: make(chan struct{})}
 		q.next[what] = one
-		// The first caller may give up; the others still need the answer.
+		// The request must survive the cancellation of the first caller, because other callers share it.
 		go q.run(context.WithoutCancel(ctx), what, one, q.running[what], ask)
 	}
 	q.mu.Unlock()
@@ -41,7 +41,8 @@ func (q *coalescer) do(ctx context.Context, what string, ask func(context.Contex
 	}
 }
 
-// run sends the request after the previous one has been answered. Until then, others can join.
+// run waits for the previous request (before) to finish and then sends the next (one). Callers that arrive
+// during the wait share its result.
 func (q *coalescer) run(ctx context.Context, what string, one, before *request, ask func(context.Context) (any, error)) {
 	if before != nil {
 		<-before.done

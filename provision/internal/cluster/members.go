@@ -56,7 +56,7 @@ func (a *Client) CanStopEtcd(ctx context.Context, master string) error {
 			return err
 		}
 	}
-	// A member that drover cannot connect to may still serve others.
+	// If an SSH connection was lost, the member behind it may still be healthy, so the quorum is unknown.
 	unseen := []error{err}
 	for _, m := range s.Members {
 		unseen = append(unseen, m.Err)

@@ -18,8 +18,8 @@ type Member struct {
 	Master  bool
 	Etcd    bool   // it is a member of etcd
 	Machine string // machine-id, as reported by its kubelet; empty if there is none
-	// Excluded says from what drover has excluded the node, such as at the start of its removal. It
-	// is empty if drover has not, even if others have cordoned it.
+	// Excluded describes how drover has taken the node out of service to remove it: cordoned, excluded from
+	// announcing Service addresses, or both. It is empty otherwise, even if another client cordoned the node.
 	Excluded string
 }
 
@@ -94,7 +94,7 @@ func ofEtcd(members []etcd.Member) []Member {
 	return out
 }
 
-// Merge combines lists of members by name. If addresses differ, the first one counts.
+// Merge combines lists of members by name. If a member's addresses differ, the first valid one is used.
 func Merge(lists ...[]Member) []Member {
 	byName := map[string]Member{}
 	for _, m := range slices.Concat(lists...) {

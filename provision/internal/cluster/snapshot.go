@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/kube"
 )
 
-// snapshot caches the answers of a cluster at one moment.
+// snapshot caches query results for a Client that was returned by Client.Snapshot.
 type snapshot struct {
 	of *Client
 
@@ -15,9 +15,8 @@ type snapshot struct {
 	answers map[string]func() (any, error)
 }
 
-// Snapshot returns a client that asks the cluster each question only once and then returns the cached
-// answer. Use it to read many things of one moment. To wait for something or to change it, use the
-// Client itself.
+// Snapshot returns a client that sends each query only once and caches the result. Use it to read the state of
+// many resources in one pass. To poll or to make changes, use the original Client.
 func (a *Client) Snapshot() *Client {
 	a = a.root()
 	return &Client{Masters: a.Masters, Port: a.Port, Bundle: a.Bundle, Now: a.Now, snapshot: &snapshot{of: a, answers: map[string]func() (any, error){}}}
@@ -31,7 +30,7 @@ func (a *Client) root() *Client {
 	return a
 }
 
-// cached returns the cached answer, or asks and caches it.
+// cached calls ask. If a is a snapshot, it does so only once for each key, what, and reuses the result.
 func cached[T any](a *Client, what string, ask func() (T, error)) (T, error) {
 	g := a.snapshot
 	if g == nil {
@@ -51,8 +50,8 @@ func cached[T any](a *Client, what string, ask func() (T, error)) (T, error) {
 	return v.(T), err
 }
 
-// Query asks for something about the whole cluster. With a snapshot, the answer to the same question
-// is cached. Otherwise callers that ask the same question at the same time share one new request.
+// Query runs ask, a cluster-wide read identified by the key what. A snapshot client caches the result.
+// Otherwise, concurrent callers with the same key share one new request.
 func Query[T any](ctx context.Context, a *Client, what string, ask func(context.Context, *kube.Client) (T, error)) (T, error) {
 	var none T
 	api, err := a.API(ctx)
@@ -71,7 +70,7 @@ func Query[T any](ctx context.Context, a *Client, what string, ask func(context.
 
 // NodesReady returns nil if all named nodes are Ready.
 func (a *Client) NodesReady(ctx context.Context, names ...string) error {
-	if a.snapshot == nil { // the named nodes may be few
+	if a.snapshot == nil { // avoid listing all nodes if only a few are named
 		api, err := a.API(ctx)
 		if err != nil {
 			return err
@@ -101,8 +100,8 @@ func (a *Client) ObserveNode(ctx context.Context, want kube.Node) (kube.Observat
 	return nodes.Observe(want), nil
 }
 
-// Unverified reports whether a node that drover created has not been verified yet, and whether it is
-// excluded from service addresses until then. A Node that does not exist counts as unverified,
+// Unverified reports whether a new node has yet to pass drover's check with a test pod, and whether it is
+// excluded from announcing Service addresses until then. A Node that does not exist counts as unverified,
 // because it is about to be created.
 func (a *Client) Unverified(ctx context.Context, name string) (unverified, excluded bool, err error) {
 	var nodes kube.Nodes

@@ -21,10 +21,11 @@ import (
 // answer.
 
 const (
-	// unansweredFor is how long a session must be in the state Connect before that is reported. BIRD
-	// stays in it from the first packet until there is an answer.
+	// unansweredFor is how long a session must be in the BGP state Connect before that is reported. BIRD,
+	// Calico's BGP daemon, stays in that state until its TCP SYN is answered.
 	unansweredFor = 10 * time.Second
-	// blockedFor is how long all hosts must get no answer before the wait may end.
+	// blockedFor is how long the connections of all checked hosts must go unanswered before drover tests the
+	// opposite direction and possibly stops waiting.
 	blockedFor = 20 * time.Second
 	// askAgain is how often the state of the sessions is read on the hosts.
 	askAgain = 5 * time.Second
@@ -55,7 +56,7 @@ func (b *builder) unansweredPeers(ctx context.Context, w resource.Env) string {
 	if err != nil {
 		return ""
 	}
-	pods, _ := api.UnreadyPods(ctx, "", CalicoNode()) // after an error, the pods that were read
+	pods, _ := api.UnreadyPods(ctx, "", CalicoNode()) // on error, use the partial result
 	var out []string
 	for _, p := range pods[:min(len(pods), maxExplained)] {
 		out = append(out, b.peersWithoutAnswer(ctx, w, p.Node)...)
@@ -95,14 +96,14 @@ type blockage struct {
 	c      *inventory.Cluster
 	f5     inventory.BigIP
 	signed bool
-	since  time.Time // since when sessions are down
-	asked  time.Time // when the hosts were last asked
-	from   time.Time // since when all of these hosts get no answer
-	words  []string  // what BIRD on these hosts reports
+	since  time.Time // when a session was first seen down
+	asked  time.Time // when BIRD was last queried on the affected hosts
+	from   time.Time // start of the period in which no queried host got an answer
+	words  []string  // one diagnostic message per queried host
 }
 
-// explain returns why sessions and routes are not as wanted. The error is permanent if connections get no
-// answer in both directions.
+// explain turns the BGP problems in found into an error, and adds what the affected hosts report. If TCP
+// connections go unanswered in both directions, the error is a wait.Permanent, which ends the polling.
 func (p *blockage) explain(ctx context.Context, w resource.Env, found []bgp.Finding) error {
 	var down []inventory.Host
 	for _, f := range found {
@@ -163,9 +164,12 @@ func (p *blockage) ask(ctx context.Context, w resource.Env, down []inventory.Hos
 	}
 }
 
-// bothWays reports whether the BIG-IP gets no answer from the hosts either. One direction is enough for a
-// session. The test proves nothing with a BGP password, because hosts only answer signed connections,
-// and where the BIG-IP's own system reaches no other host either, as with self IPs in another route domain.
+// bothWays reports whether connections from the BIG-IP to the hosts go unanswered too. A session needs only one
+// working direction.
+//
+// It returns false if the test is inconclusive. That is the case with a BGP password, because hosts then ignore
+// unsigned connections. It is also the case if the BIG-IP's shell cannot reach healthy hosts either, for example
+// because its self IPs are in another route domain.
 func (p *blockage) bothWays(ctx context.Context, w resource.Env, down []inventory.Host) bool {
 	shell, err := w.Host(p.f5.Name)
 	dialer, able := shell.(reach.Host)

@@ -38,8 +38,8 @@ func (b *builder) bigIPs() {
 	}
 }
 
-// Peerings returns only the resources of the BIG-IPs, for removed hosts that cannot be reached.
-// They ensure that no BIG-IP keeps a neighbor that was removed.
+// Peerings returns only the resources of the BIG-IPs. It is used when unreachable hosts are removed, to ensure
+// that no BIG-IP keeps them as BGP neighbors.
 func Peerings(in Inputs) []resource.Resource {
 	b := newBuilder(in)
 	for _, f5 := range in.Cluster.BigIPs {
@@ -51,15 +51,15 @@ func Peerings(in Inputs) []resource.Resource {
 	return b.out
 }
 
-// Balancers returns only the load balancers of the hosts, if they have any, so that they list
-// exactly the current masters. If the digests of the releases are known, the facts of the hosts are
-// included.
+// Balancers returns only the resources of each host's local API load balancer (HAProxy), if it has one, so that
+// its backends are exactly the current masters. If the release digests are known, it also returns each host's
+// Facter fact, which describes the resources that drover manages there.
 func Balancers(in Inputs) ([]resource.Resource, error) {
 	b := newBuilder(in)
 	for _, h := range b.hosts(in.Cluster.Hosts()) {
 		before := len(b.out)
 		if h.Role == inventory.RoleMaster && in.Cluster.API.Endpoint == "" {
-			b.clusterCA(h) // otherwise it is part of the trust bundle
+			b.clusterCA(h) // on a master, only a full Build would otherwise add the CA certificate
 		}
 		if _, err := b.balancer(h, nil); err != nil {
 			return nil, err
@@ -93,7 +93,7 @@ func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 		Want: plan.State{"configuration": "as wanted"},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			want := peering
-			if !b.NewCluster() { // each plan of a new cluster has another UID
+			if !b.NewCluster() { // a new cluster has no stable UID yet
 				want.UID = b.Bundle.UID()
 			}
 			lines, err := missingConfig(seen.Hosts[f5.Name], want)
@@ -132,7 +132,7 @@ func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 					return err
 				}
 			}
-			// Stdin, because a line may contain the BGP password.
+			// Pass the lines on stdin rather than as arguments, because one may contain the BGP password.
 			_, err = shell.Run(ctx, host.Cmd{
 				Argv: []string{"imish", "-r", "0"}, Stdin: strings.NewReader(strings.Join(bgp.Paste(lines), "\n") + "\n"),
 				Hide: []string{f5.Password.Reveal()},
@@ -166,8 +166,8 @@ func markExcluded(ctx context.Context, access *cluster.Client, p bgp.Peering) er
 	return nil
 }
 
-// findingsError returns an error for findings that must be fixed or waited for. Too many prefixes are only
-// a warning, because no change of drover reduces the number of services.
+// findingsError returns an error for findings that must be fixed or waited for. A ManyPrefixes finding is left
+// out, because drover cannot reduce the number of Services.
 func findingsError(found []bgp.Finding) error {
 	words := findingTexts(found)
 	if len(words) == 0 {

@@ -46,10 +46,12 @@ const (
 
 func verifyNodeID(h inventory.Host) plan.ID { return plan.NewID(plan.ClusterHost, "block", h.Name) }
 
-// verifyNode verifies a new node before other pods run there. It creates a test pod, waits until the pod
-// has an address and answers, and deletes it. The pod also gives the node an address block: without
-// one, the node would announce no routes. An existing block does not prove that the node works,
-// because it stays after a failed test. Test pods of interrupted runs are deleted too.
+// verifyNode returns the step that tests a new node's pod network before other pods run there. The step creates
+// a test pod, waits until the pod has an address and responds, and deletes it. It also deletes a test pod left
+// by an interrupted run.
+//
+// The pod makes Calico assign the node a block of pod addresses, without which the node would announce no
+// routes. An existing block does not prove that the node works, because blocks remain after a failed test.
 func (b *builder) verifyNode(h inventory.Host, needs []plan.ID) resource.Step {
 	var proven bool // true once this run has verified it
 	_, replaced := b.Former[h.Name]
@@ -68,7 +70,7 @@ func (b *builder) verifyNode(h inventory.Host, needs []plan.ID) resource.Step {
 				return nil, err
 			}
 			var wanted, aside bool
-			if !proven { // otherwise the API has just recorded the result
+			if !proven { // if this run verified the node, there is no need to read the result back
 				if wanted, aside, err = seen.Cluster.Unverified(ctx, h.Name); err != nil {
 					return nil, err
 				}
@@ -89,7 +91,7 @@ func (b *builder) verifyNode(h inventory.Host, needs []plan.ID) resource.Step {
 			if err != nil {
 				return err
 			}
-			if !b.NewCluster() { // in a new cluster, a gate waits for all nodes
+			if !b.NewCluster() { // in a new cluster, gateNodes has already waited for all nodes
 				if err := ready(ctx, w, h.Name); err != nil {
 					return err
 				}
@@ -113,7 +115,7 @@ func (b *builder) verifyNode(h inventory.Host, needs []plan.ID) resource.Step {
 					err = b.includeInServices(ctx, w, h.Name)
 				}
 			}
-			if err != nil && ctx.Err() == nil { // read the evidence before the pod is deleted
+			if err != nil && ctx.Err() == nil { // collect the pod's events and logs before it is deleted
 				err = fmt.Errorf("%w\n%s", err, evidence.Pod(ctx, api, pod.GetNamespace(), pod.GetName()))
 			}
 			if terr := finishVerification(context.WithoutCancel(ctx), api, pod, h.Name, err == nil); err == nil {
@@ -159,9 +161,9 @@ func finishVerification(ctx context.Context, api *kube.Client, pod *unstructured
 // to it.
 const answerLimit = 2 * time.Minute
 
-// waitForAnswer waits until a test pod answers a master, which is another node. A refused connection
-// counts as an answer. If a network policy could block the connection, the test is skipped with a
-// remark.
+// waitForAnswer waits until a test pod responds to a TCP connection from a master, which tests routing between
+// nodes. A refused connection counts as a response. If a network policy could block the connection, the test is
+// skipped and the operator is notified.
 func waitForAnswer(ctx context.Context, w resource.Env, pod *unstructured.Unstructured) error {
 	if len(w.Cluster.Masters) == 0 {
 		return errors.New("no master is connected")

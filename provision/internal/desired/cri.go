@@ -2,9 +2,9 @@ package desired
 
 import "github.com/droverctl/drover/provision/internal/resource"
 
-// criLoads fails if containerd runs without its CRI plugin, so that the kubelet cannot use it.
-// containerd ignores plugins that fail to load, for example because of invalid settings. If the
-// state cannot be queried, the script succeeds, and the kubelet will report the problem.
+// criLoads is a shell script that runs after containerd starts. It fails if the CRI plugin, which the kubelet
+// needs, did not load: containerd keeps running when a plugin fails, for example because of invalid settings. If
+// the plugin's state cannot be queried, the script succeeds, and the kubelet will report any problem.
 const criLoads = `if cri=$(` + resource.OptDir + `/containerd/current/bin/ctr --timeout 10s plugins ls --detailed id==cri 2>/dev/null); then
 why=$(printf '%s\n' "$cri" | sed -n 's/^ *Message: *//p')
 [ "$cri" ] || why='it is disabled'

@@ -24,12 +24,12 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Inputs are what the resources are computed from.
+// Inputs holds the data from which Build computes a cluster's resources: its files, units and API objects.
 type Inputs struct {
 	Cluster *inventory.Cluster
 	Lock    artifact.Lock
-	// Bundle is the cluster's trust bundle. It may be empty while the resources are built: it is
-	// only read when they are observed or applied.
+	// Bundle holds the cluster's CAs and shared keys. It may be empty while the resources are built: it is only
+	// read when they are observed or applied.
 	Bundle *trust.Bundle
 	// CalicoManifest is the release manifest of Calico.
 	CalicoManifest []byte
@@ -55,7 +55,7 @@ type Inputs struct {
 	Rendered *Renderings
 }
 
-// Releases decide which versions a host gets, and how its installed files are checked.
+// Releases controls which program versions a host gets, and how its installed files are checked.
 type Releases struct {
 	// Verify means that the digests of all installed files are checked.
 	Verify bool
@@ -69,13 +69,13 @@ type Releases struct {
 	Upgrade bool
 }
 
-// Removals order the resources around the steps of a removal.
+// Removals holds the IDs of the steps of a host removal that other resources must wait for.
 type Removals struct {
-	// Drained must be done before a BIG-IP loses a neighbor that is removed, and Gone before its
-	// sessions are checked.
+	// Drained lists the steps that must finish before a host is deleted from a BIG-IP's BGP neighbors. Gone
+	// lists those that must finish before the BIG-IP's sessions are checked.
 	Drained, Gone []plan.ID
-	// Leaving are masters that are being removed; Cluster does not contain them. Emptied, the
-	// deletion of their pods, must be done before they are removed from any list.
+	// Leaving names the masters that are being removed; Cluster does not contain them. The Emptied steps delete
+	// their pods, and must finish before these masters are dropped from any configuration.
 	Leaving []string
 	Emptied []plan.ID
 }
@@ -95,7 +95,7 @@ type Joins struct {
 type builder struct {
 	Inputs
 	out   []resource.Resource
-	items []plan.Item // of out, in the same order
+	items []plan.Item // items[i] is the plan item of out[i]
 	// the latest wanted state by kind and name; hosts that want the same share one map
 	wants  map[string]plan.State
 	kernel resource.Sysctls // the same on all hosts
@@ -314,7 +314,7 @@ func (b *builder) balancer(h inventory.Host, needs []plan.ID) ([]plan.ID, error)
 	}
 	inputs := b.files(h, files, b.Emptied...)
 	if h.Role == inventory.RoleNode {
-		// On masters it is part of the trust bundle.
+		// On masters, controlPlane adds the CA certificate.
 		inputs = append(inputs, b.clusterCA(h))
 	} else {
 		inputs = append(inputs, sharedItem(h, pki.CAs()[0].Cert))

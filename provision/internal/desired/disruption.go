@@ -32,17 +32,17 @@ func (b *builder) canStopAPIServer(master string) func(context.Context, resource
 }
 
 const (
-	// recoveryLimit is how long the other replicas may take to become healthy, for example after a
-	// restart.
+	// recoveryLimit is how long etcd or the API server on the other masters may take to become healthy.
 	recoveryLimit = 10 * time.Second
 	// outageConfirmation is how much longer a service must be down until it counts as out of service.
 	outageConfirmation = 20 * time.Second
 )
 
-// waitForReplicas waits until the service can do without a replica, and returns an error if it cannot. If
-// the service is down, it must stay down for a while before the replica may be stopped. A single
-// check can fail or coincide with an election, and the replica may be the last one that keeps the
-// quorum.
+// waitForReplicas polls check until one replica of etcd or the API server can be stopped safely. It returns an
+// error if the replica is still needed after recoveryLimit.
+//
+// If the service is already down, stopping the replica does no harm, but every check until the timeout must
+// confirm the outage: a single check can fail spuriously, for example during a leader election.
 func waitForReplicas(ctx context.Context, check func(context.Context) error) error {
 	start := time.Now()
 	var needed error // the last reason why the replica is needed

@@ -12,7 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// formerNodesGone returns an error while the Node of a previous machine exists.
+// formerNodesGone returns an error while the Node object of a replaced machine still exists. A replacement
+// machine reuses the name of the former one, so the old Node must be deleted first.
 func (b *builder) formerNodesGone(ctx context.Context, access *cluster.Client) error {
 	for _, name := range slices.Sorted(maps.Keys(b.Former)) {
 		former, err := b.Former[name].HasNode(ctx, access, name)
@@ -26,7 +27,8 @@ func (b *builder) formerNodesGone(ctx context.Context, access *cluster.Client) e
 	return nil
 }
 
-// ignoreFormerNode lets a step that creates a Node treat the previous machine's Node as absent.
+// ignoreFormerNode wraps s, the step that creates the Node of a replacement machine. The returned step waits for
+// the removal of the former machine f, and treats f's Node, which has the same name, as absent.
 func ignoreFormerNode(s resource.Step, name string, f removal.Former) resource.Step {
 	s.Needs = slices.Concat(s.Needs, f.Gone)
 	read := s.ReadState

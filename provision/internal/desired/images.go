@@ -17,11 +17,11 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// pullLimit is how long a host may take to pull the images of its network.
+// pullLimit is how long a host may take to pull the pause image and Calico's images.
 const pullLimit = 10 * time.Minute
 
-// images pulls the network images on a new host while the masters start, to save time. A failure is
-// not an error, because the kubelet pulls them again.
+// images returns the step that pre-pulls the pause image and Calico's images on a new host while the masters
+// start, to save time. A failed pull is not an error, because the kubelet retries it.
 func (b *builder) images(h inventory.Host, containerd plan.ID) resource.Step {
 	tried := false
 	return resource.Step{
@@ -45,7 +45,7 @@ func (b *builder) images(h inventory.Host, containerd plan.ID) resource.Step {
 			_, err = out.Run(ctx, host.Cmd{Argv: append(argv, b.networkImages()...), Limit: pullLimit})
 			if err != nil && ctx.Err() == nil {
 				w.AddNote(fmt.Sprintf("%s: the images for its network could not be pulled yet: %v", h.Name, err))
-				return nil // a lost host is reported by the next change
+				return nil // if the SSH connection was lost, the next step reports that
 			}
 			return err
 		},
@@ -67,7 +67,7 @@ func (b *builder) networkImages() []string {
 		}
 	}
 	for i := range images {
-		images[i] = artifact.Pulled(images[i]) // under another name it would be pulled again
+		images[i] = artifact.Pulled(images[i]) // use the kubelet's name for it, or it would be pulled twice
 	}
 	return images
 }

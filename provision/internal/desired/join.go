@@ -23,12 +23,12 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// etcdMemberDir exists after the first successful start of a member. A failed start leaves other
-// files, but not this directory.
+// etcdMemberDir exists once etcd has started successfully on a host. A failed start leaves other files, but not
+// this directory.
 const etcdMemberDir = manifests.EtcdDataDir + "/member/wal"
 
-// etcdJoin writes the initial cluster settings for a member without data. etcd only reads them at
-// its first start. A member that has lost its data must be replaced instead.
+// etcdJoin returns the step that writes etcd's initial-cluster settings on a master without etcd data. etcd only
+// reads them at its first start. A member that has lost its data must be replaced instead.
 func (b *builder) etcdJoin(h inventory.Host) resource.Step {
 	var written string // digest of the file, once this run has written it
 	return resource.Step{
@@ -111,8 +111,9 @@ func (b *builder) finishEtcdJoin(h inventory.Host, unit plan.ID) resource.Step {
 	return s
 }
 
-// membership writes the file that records to which cluster the host belongs, and the settings that
-// cannot be changed. It completes files of older versions. Changed settings were refused before.
+// membership returns the step that writes the host's membership file (a membership.Note), which records its
+// cluster and that cluster's immutable settings. The step also adds fields that older versions of drover did not
+// write. An inventory that changes these settings has already been rejected at this point.
 func (b *builder) membership(h inventory.Host) resource.Step {
 	kubelet, _ := b.wantedRelease(h, artifact.Release{Component: "kubelet", Version: b.Cluster.Kubernetes})
 	kubernetes := kubelet.Version

@@ -26,7 +26,7 @@ func (b *builder) joiner(name string) *identity.Joiner {
 	return nil
 }
 
-// members returns the masters that are not joining. The other hosts rely on them meanwhile.
+// members returns the given hosts without the masters that have yet to join etcd.
 func (b *builder) members(all []inventory.Host) []inventory.Host {
 	return slices.DeleteFunc(slices.Clone(all), func(h inventory.Host) bool { return b.joiner(h.Name) != nil })
 }
@@ -34,7 +34,8 @@ func (b *builder) members(all []inventory.Host) []inventory.Host {
 func learnerID(name string) plan.ID { return plan.NewID(plan.ClusterHost, "etcd-learner", name) }
 func voteID(name string) plan.ID    { return plan.NewID(plan.ClusterHost, "etcd-vote", name) }
 
-// quorumOfEtcd returns what a master's API server waits for.
+// quorumOfEtcd returns the ID of the step after which a master's API server can use etcd: the promotion of its
+// member if the master is joining, or else the wait for etcd's quorum.
 func (b *builder) quorumOfEtcd(h inventory.Host) plan.ID {
 	if b.joiner(h.Name) != nil {
 		return voteID(h.Name)
@@ -42,10 +43,11 @@ func (b *builder) quorumOfEtcd(h inventory.Host) plan.ID {
 	return resource.GateID(gateEtcd)
 }
 
-// joinEtcd adds a master to etcd: first as a learner and, after its unit has started and caught up,
-// as a voting member. ready are the dependencies of the unit. They come before the removal of the
-// previous member, so that no member is missing while the new one cannot start. Masters join one
-// after the other.
+// joinEtcd adds the steps that join a master to etcd: first as a learner and, once it has caught up, as a voting
+// member. Masters join one at a time.
+//
+// ready lists the prerequisites of the master's etcd unit. If the master replaces another machine, the old
+// member is removed only after they are met, so that the new member can start right away.
 func (b *builder) joinEtcd(h inventory.Host, j *identity.Joiner, ready []plan.ID) {
 	if i := slices.IndexFunc(b.Joining, func(o identity.Joiner) bool { return o.Name == h.Name }); i > 0 {
 		ready = append(ready, voteID(b.Joining[i-1].Name))

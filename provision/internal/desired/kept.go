@@ -9,13 +9,13 @@ import (
 	"github.com/droverctl/drover/provision/internal/cluster"
 )
 
-// Kept are the members of the cluster that are not in the inventory. They stay in all lists of
-// hosts, so that a missing inventory file disconnects no host.
+// Kept describes the cluster members that are missing from the inventory. drover keeps them as load balancer
+// backends and BGP neighbors, so that an accidentally omitted inventory file disconnects no host.
 type Kept struct {
 	Members []cluster.Member
 	// Known are the addresses of all members, including those that are being removed.
 	Known []netip.Addr
-	// Passwords are the BIG-IPs whose sessions have a password that the inventory does not contain.
+	// Passwords names the BIG-IPs whose BGP sessions have a password that the inventory does not contain.
 	Passwords []string
 	// Unknown means that the cluster did not answer, so that there may be other members.
 	Unknown bool
@@ -50,8 +50,8 @@ func (k Kept) Peering(c *inventory.Cluster, f5 inventory.BigIP) bgp.Peering {
 	return p
 }
 
-// notInInventory reports whether a member has an address that no host of the inventory has. A Node with
-// an old name of a host is not a separate machine.
+// notInInventory reports whether a member has an address that no host of the inventory has. It compares
+// addresses, because a renamed host may still have a Node under its old name.
 func notInInventory(c *inventory.Cluster, m cluster.Member) bool {
 	_, named := c.HostAt(m.Address)
 	return m.Address.IsValid() && !named

@@ -19,9 +19,9 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// manualBigIP waits for a BIG-IP that drover neither configures nor reads. Only the hosts can tell
-// whether their sessions with it are up. No other change depends on this, so that a late
-// configuration delays nothing.
+// manualBigIP adds steps that wait for each host's BGP session with a BIG-IP that the operator configures by
+// hand. drover does not log in to such a BIG-IP, so it reads the session state from BIRD, Calico's BGP daemon,
+// on the hosts. No other change depends on these steps, so a late configuration delays nothing else.
 func (b *builder) manualBigIP(f5 inventory.BigIP) {
 	for _, h := range b.hosts(b.Cluster.Hosts()) {
 		b.add(b.session(h, f5, []plan.ID{resource.GateID(gateWorkloads)}))
@@ -32,8 +32,8 @@ func sessionID(h inventory.Host, f5 inventory.BigIP) plan.ID {
 	return plan.NewID(h.Name, "bgp", f5.Name)
 }
 
-// session waits for a host's session with such a BIG-IP. Its time limit starts when Calico runs on
-// the host.
+// session returns the step that waits for one host's BGP session with a manually configured BIG-IP. Its time
+// limit starts when Calico runs on the host.
 func (b *builder) session(h inventory.Host, f5 inventory.BigIP, needs []plan.ID) resource.Step {
 	what := "session with " + f5.Name
 	return resource.Step{
@@ -55,7 +55,7 @@ func (b *builder) session(h inventory.Host, f5 inventory.BigIP, needs []plan.ID)
 			if err != nil {
 				return err
 			}
-			var silent time.Time // since when the BIG-IP does not answer
+			var silent time.Time // when the BIG-IP was first seen not to answer
 			told := false
 			err = wait.For(ctx, wait.Condition{
 				What:  fmt.Sprintf("%s to see its session with %s", h.Name, f5.Name),
@@ -72,7 +72,7 @@ func (b *builder) session(h inventory.Host, f5 inventory.BigIP, needs []plan.ID)
 					if time.Since(silent) < unansweredFor {
 						return err
 					}
-					if !told { // immediately, although the other messages are throttled
+					if !told { // report this once, bypassing the throttle
 						told = true
 						w.Waiting(unanswered(h.Name, f5, b.signed(f5)))
 					}

@@ -15,8 +15,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// controlPlane adds the resources of a master: the trust bundle, etcd, and the three Kubernetes
-// programs.
+// controlPlane adds the resources of a master: the trust bundle (the cluster's CAs and shared keys), etcd, the
+// API server, the controller manager and the scheduler. The seal is a checksum file that is written after the
+// bundle's files and marks the bundle as complete.
 func (b *builder) controlPlane(h inventory.Host, system []plan.ID) error {
 	seal := resource.Shared{Host: h.Name, File: trust.Seal(), Bundle: b.Bundle}
 	for _, f := range trust.Files() {
@@ -45,7 +46,7 @@ func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
 		"etcd/server", "etcd/peer", "etcd/healthcheck-client")
 	begin := b.etcdJoin(h)
 	var first []plan.ID
-	if b.joiner(h.Name) == nil { // for a joining master, the unit file is written before the member is removed
+	if b.joiner(h.Name) == nil { // on a joining master, the order is reversed: begin waits for the files
 		first = []plan.ID{begin.ID}
 	}
 	inputs := slices.Concat(b.files(h, files, first...), b.releases(h, artifact.MasterReleases(b.Cluster), "etcd"), certs,
@@ -91,8 +92,8 @@ func (b *builder) apiServer(h inventory.Host) error {
 		sharedItem(h, caFile(pki.ClusterCA)), sharedItem(h, caFile(pki.EtcdCA)), sharedItem(h, caFile(pki.FrontProxyCA)),
 		sharedItem(h, pki.ServiceAccountKey()), sharedItem(h, pki.ServiceAccountPub()), sharedItem(h, pki.EncryptionFile()),
 	})
-	// The membership file is written before the API server starts: an interrupted run must not
-	// leave a cluster whose networks could still be changed.
+	// The membership file records immutable settings, such as the pod and service CIDRs. Write it before the API
+	// server starts, so that they are protected from changes even if this run is interrupted.
 	b.add(resource.Unit{Host: h.Name, Name: manifests.APIServerUnit, Inputs: inputs, Serial: "kube-apiserver",
 		Needs: []plan.ID{b.quorumOfEtcd(h), membershipID(b.Cluster, h)}, Ready: apiReady(h.Name), CheckDisruption: b.canStopAPIServer(h.Name),
 		Deadline: apiServerLimit, Ports: []uint16{manifests.APIServerPort}})

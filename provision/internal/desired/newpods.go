@@ -15,8 +15,8 @@ import (
 // and mount-bpffs is for the eBPF data plane.
 var unneededContainers = [...]string{"upgrade-ipam", "mount-bpffs"}
 
-// readinessDelay is the initial delay in seconds of calico-node's readiness probe. It is not ready
-// before its first BGP session, and each probe starts a large program.
+// readinessDelay is the initial delay in seconds of calico-node's readiness probe. Earlier probes would waste
+// CPU, because calico-node is not ready before its first BGP session is up.
 const readinessDelay = 7
 
 // The liveness probe runs twice a minute instead of six times, and still restarts calico-node after
@@ -26,8 +26,8 @@ const (
 	livenessFailures = 2
 )
 
-// keepRunning adapts a workload to the existing one, so that equivalent settings do not restart its
-// pods.
+// keepRunning adjusts the wanted workload manifest, set, to the live object in the cluster, so that applying it
+// does not restart pods over differences that do not matter.
 func keepRunning(ctx context.Context, api getter, set *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	live, err := api.Get(ctx, kube.Ref{Key: kube.KeyOf(set), Version: set.GroupVersionKind().Version})
 	if err != nil {
@@ -44,8 +44,8 @@ func keepRunning(ctx context.Context, api getter, set *unstructured.Unstructured
 	return set, nil
 }
 
-// sameImages keeps the existing names of images that only differ by a digest. The digest is added
-// with the next version.
+// sameImages returns a copy of set that keeps live's image references where the two differ only by an @digest
+// suffix. Such an image is pinned to its digest at the next version change.
 func sameImages(set, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	set = set.DeepCopy()
 	for _, kind := range []string{"initContainers", "containers"} {
@@ -72,8 +72,9 @@ func sameImages(set, live *unstructured.Unstructured) (*unstructured.Unstructure
 	return set, nil
 }
 
-// trimCalicoNode returns the DaemonSet of calico-node with fewer init containers and probes. An existing
-// DaemonSet that has them keeps them, because a change would restart Calico on every host.
+// trimCalicoNode returns the calico-node DaemonSet without unneededContainers and with less frequent probes. If
+// the live DaemonSet still has those containers, set is returned unchanged, because trimming it would restart
+// Calico on every host.
 func trimCalicoNode(set, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	if live != nil && slices.ContainsFunc(containers(live, "initContainers"), isUnneeded) {
 		return set, nil

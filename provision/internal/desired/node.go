@@ -24,7 +24,7 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// containerd adds the container runtime.
+// containerd adds the files, binaries and systemd unit of a host's container runtime, and returns the unit's ID.
 func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error) {
 	c := manifests.Containerd{Service: b.service(nil), SandboxImage: artifact.PauseImage(b.Cluster), CgroupDriver: b.cgroupDriver()}
 	if locked := b.Lock.Image(b.Cluster, c.SandboxImage); locked != c.SandboxImage {
@@ -49,7 +49,7 @@ func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error
 	needs := slices.Clone(system)
 	for _, f := range files {
 		item := b.file(h, f)
-		if f.Effect == manifests.Nothing { // it is read with each pull
+		if f.Effect == manifests.Nothing { // containerd rereads the file for each pull, so no restart is needed
 			needs = append(needs, item.ID)
 		} else {
 			inputs = append(inputs, item)
@@ -73,7 +73,7 @@ func (b *builder) cgroupDriver() manifests.CgroupDriver {
 
 // node adds the kubelet and kube-proxy.
 func (b *builder) node(h inventory.Host, needs []plan.ID) error {
-	// The kubelet starts after its Node was created; it would only wait for it.
+	// drover creates the Node object. Start the kubelet afterwards, since it cannot work without one.
 	if err := b.kubelet(h, append(slices.Clone(needs), nodeID(h))); err != nil {
 		return err
 	}
@@ -106,10 +106,10 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	files := []rendering{unit, settings}
 	ca := sharedItem(h, caFile(pki.ClusterCA))
 	if b.Cluster.API.Endpoint != "" && h.Role == inventory.RoleNode {
-		b.clusterCA(h) // otherwise it comes with the load balancer
+		b.clusterCA(h) // without an API endpoint, balancer has already added the CA certificate
 	}
 	inputs := slices.Concat(b.files(h, files), b.releases(h, artifact.NodeReleases(b.Cluster), "kubelet"), []plan.Item{ca})
-	// The kubelet's limit for the start includes joining.
+	// The kubelet's start deadline, joinLimit, includes the time that it takes to join the cluster.
 	if j := b.joiner(h.Name); j != nil && j.Former != nil {
 		// The credentials of a kubelet mark the host as joined. On a new machine they are written
 		// only after the member of the previous machine was removed.
@@ -129,8 +129,8 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	return nil
 }
 
-// reserved returns the resources that a kubelet reserves according to the inventory. The eviction
-// thresholds are the same with and without it.
+// reserved returns a kubelet's kubeReserved setting, or nil if the inventory asks for no reservation. The
+// reservation does not affect the eviction thresholds.
 func (b *builder) reserved(h inventory.Host) (map[string]string, error) {
 	if b.Machine == nil || !b.Cluster.Capacity.Reserves() {
 		return nil, nil

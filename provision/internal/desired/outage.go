@@ -32,8 +32,8 @@ func leaseVersions(ctx context.Context, c *cluster.Client) (map[string]string, e
 // leaseInterval is how often the leases are read. Kubelets renew them every 10 seconds.
 const leaseInterval = time.Second
 
-// afterHeartbeats returns a check that fails until each node has sent a heartbeat since the first call,
-// and then calls the given check.
+// afterHeartbeats returns a factory of checks. Each check fails until every node has renewed its Lease since the
+// check was first called. From then on it returns the result of then.
 func afterHeartbeats(nodes []string, read readLeases, then check) func() check {
 	return func() check {
 		var first map[string]string

@@ -16,9 +16,9 @@ type getter interface {
 	Get(ctx context.Context, ref kube.Ref) (*unstructured.Unstructured, error)
 }
 
-// withKeptPasswords adds existing passwords to the Secret with the BGP passwords: those of BIG-IPs
-// that the inventory no longer contains, while Calico still has sessions with them. Otherwise a
-// missing block or variable would end these sessions on all hosts.
+// withKeptPasswords returns the wanted Secret of BGP passwords, plus the live passwords that the inventory no
+// longer specifies but whose BIG-IP still has a Calico BGPPeer. Otherwise, accidentally omitting a BIG-IP or its
+// password from the inventory would end its sessions with all hosts. named lists the inventory's BIG-IPs.
 func withKeptPasswords(ctx context.Context, api getter, secret *unstructured.Unstructured, named []inventory.BigIP) (*unstructured.Unstructured, error) {
 	live, err := api.Get(ctx, kube.Ref{Key: kube.KeyOf(secret), Version: "v1"})
 	if live == nil || err != nil {
@@ -44,8 +44,8 @@ func withKeptPasswords(ctx context.Context, api getter, secret *unstructured.Uns
 	return whole, nil
 }
 
-// withKeptPassword keeps the password of a BGPPeer if the inventory has no setting for it. A
-// password is only removed if the inventory says so.
+// withKeptPassword returns the wanted BGPPeer with the password field of the live one. It is used when the
+// inventory has no password setting, because a password is only removed on explicit request.
 func withKeptPassword(ctx context.Context, api getter, peer *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	live, err := api.Get(ctx, kube.Ref{Key: kube.KeyOf(peer), Version: calico.Version})
 	if live == nil || err != nil {

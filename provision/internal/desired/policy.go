@@ -42,7 +42,8 @@ func (p policy) wanted(h inventory.Host) string {
 	return p.defaultValue
 }
 
-// resetPolicies returns a script that deletes the state files of other policies.
+// resetPolicies returns a shell script that stops the kubelet and deletes a state file if that file records a
+// policy other than the wanted one.
 func resetPolicies(h inventory.Host) string {
 	var b strings.Builder
 	for _, p := range kubeletPolicies {

@@ -10,7 +10,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// releases adds the binaries of the named components.
+// releases adds the resources that install the named components, such as "kubelet", on a host, and returns their
+// plan items. from lists the releases (versioned downloads) to choose from.
 func (b *builder) releases(h inventory.Host, from []artifact.Release, components ...string) []plan.Item {
 	var items []plan.Item
 	for _, r := range from {
@@ -32,14 +33,15 @@ func (b *builder) releases(h inventory.Host, from []artifact.Release, components
 	return items
 }
 
-// wantedRelease returns the release that a host is to have, and its digest.
+// wantedRelease returns the release to install on a host, and its digest. Unless this run is an upgrade, a host
+// keeps the version that it already has.
 func (b *builder) wantedRelease(h inventory.Host, r artifact.Release) (artifact.Release, string) {
 	locked := b.Lock.Files[r.Path]
 	if b.Installed != nil && !b.Upgrade {
 		has, digest := b.Installed(h.Name, r.Component)
 		switch {
 		case has == r.Version:
-			return r, cmp.Or(locked, digest) // the lock file may have newer versions only
+			return r, cmp.Or(locked, digest) // the lock file, which pins digests, may no longer list this version
 		case has != "":
 			r = r.OtherVersion(has)
 			return r, cmp.Or(b.Lock.Files[r.Path], digest)
@@ -48,7 +50,7 @@ func (b *builder) wantedRelease(h inventory.Host, r artifact.Release) (artifact.
 	return r, locked
 }
 
-// replaces reports whether a host has another version of a release that is upgraded.
+// replaces reports whether this run is an upgrade and r replaces another version that is installed on the host.
 func (b *builder) replaces(h inventory.Host, r artifact.Release) bool {
 	if b.Installed == nil || !b.Upgrade {
 		return false

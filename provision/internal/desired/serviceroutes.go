@@ -14,9 +14,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 
-// includeInServices lets a new node announce service addresses. It then receives connections of
-// clients and forwards them to pods on any node, so it must first have the routes to all other
-// nodes. A route that the masters lack too is not waited for.
+// includeInServices lets a new node announce Service addresses over BGP. The node then receives client
+// connections and forwards them to pods on any node, so this first waits until it has routes to the pods of all
+// other nodes. Routes that the masters also lack are reported but not waited for.
 func (b *builder) includeInServices(ctx context.Context, w resource.Env, name string) error {
 	var nobodys []string
 	err := wait.For(ctx, wait.Condition{
@@ -91,7 +91,8 @@ func (b *builder) masterRoutes(ctx context.Context, w resource.Env) (map[netip.P
 	return nil, errors.Join(slices.Concat(errs, []error{errors.New("no master has a route to any pod")})...)
 }
 
-// podRoutes returns the networks to which BIRD has set routes on a host, including the host's own.
+// podRoutes returns the destinations of the routes that BIRD, Calico's BGP daemon, has installed on a host. They
+// include the host's own pod networks.
 func podRoutes(ctx context.Context, w resource.Env, name string) (map[netip.Prefix]bool, error) {
 	shell, err := w.Host(name)
 	if err != nil {

@@ -10,7 +10,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// removeStaleLearner removes a learner that never started, unless it has started in the meantime.
+// removeStaleLearner returns the step that removes an etcd learner that an interrupted run added but never
+// started. Such a learner blocks other masters from joining. The step fails if the learner has started since the
+// plan was made.
 func removeStaleLearner(m etcd.Member, needs ...plan.ID) resource.Step {
 	at := "nowhere"
 	if a := m.Address(); a.IsValid() {

@@ -1,3 +1,3 @@
-// Package details adds to the pending changes of a plan what an operator needs to approve them: the
-// changed lines of files, and what each change interrupts.
+// Package details annotates the pending changes of a plan to help an operator review them. It adds the diffs of
+// files, and says which connections or pods each change will interrupt.
 package details

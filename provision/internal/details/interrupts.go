@@ -22,8 +22,8 @@ const (
 // newEvictingTaint matches a NoExecute taint that a Node does not have yet.
 var newEvictingTaint = regexp.MustCompile(`:NoExecute\]?: \(none\)`)
 
-// interrupts returns what clients, sessions or pods will notice of a change, or "". The texts say "this
-// host" instead of its name, so that equal changes on many hosts can be grouped.
+// interrupts describes the connections, BGP sessions or pods that a planned change will interrupt, or returns
+// "". The texts say "this host" instead of a name, so that equal changes on many hosts can be grouped.
 func interrupts(c *plan.Change, cluster *inventory.Cluster) string {
 	if c.Before == nil || c.Before.IsUnknown() {
 		return ""

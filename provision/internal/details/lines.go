@@ -15,8 +15,9 @@ const (
 	maxLineLength = 300 // in runes
 )
 
-// changedLines returns a diff in the form of [plan.Details.Diff]. Its context lines are those that a change
-// is nested in. Adjacent lines may contain a host's name, and would keep equal changes from being grouped.
+// changedLines returns the diff of a file in the form of [plan.Details.Diff], with secrets masked. As context it
+// shows the enclosing, less indented lines, such as parent YAML keys. It omits adjacent lines, because they may
+// contain a host's name, which would keep equal changes on many hosts from being grouped.
 func changedLines(current, wanted string, secrets []string) []string {
 	if strings.Contains(current+wanted, "PRIVATE KEY") {
 		return []string{"  (not shown: the file contains a private key)"}
@@ -27,11 +28,11 @@ func changedLines(current, wanted string, secrets []string) []string {
 	}
 	m := newMasker(to, secrets)
 	var out []string
-	shown := map[string]bool{} // context lines, with those that they are nested in
+	shown := map[string]bool{} // lines already printed, keyed by their text and that of their parents
 	add := func(sign string, lines []string, begin, end int) {
 		for i := begin; i < end; i++ {
 			if len(out) > maxLines {
-				out = append(out, "") // only counted
+				out = append(out, "") // placeholder, counted for "(n more lines)"
 				continue
 			}
 			path := ""

@@ -1,2 +1,3 @@
-// Package draft generates an initial inventory from the facts of some machines. It does no I/O.
+// Package draft generates an initial inventory (drover's cluster configuration file) from data collected on the
+// machines, such as host names, addresses and routes. It does no I/O.
 package draft

@@ -113,8 +113,8 @@ func (p *page) row(h Host) (row, error) {
 	return r, nil
 }
 
-// name is the host's name in the inventory: the first part of the given one, or of the
-// host's own if an address was given.
+// name returns the host's name for the inventory: the first DNS label of the name on the command line or, if an
+// IP address was given there, of the machine's own hostname.
 func name(h Host) string {
 	from := h.Given
 	if _, err := netip.ParseAddr(from); err == nil {

@@ -65,11 +65,11 @@ func networks(hosts []Host) (pods, services netip.Prefix, err error) {
 			}
 		}
 		for _, r := range h.Facts.Routes {
-			if r.To.Bits() > 0 { // the default route leads to everything
+			if r.To.Bits() > 0 { // skip the default route, which overlaps every network
 				used = append(used, r.To)
 			}
 		}
-		for _, n := range h.Facts.Nameservers { // it may be behind the default route
+		for _, n := range h.Facts.Nameservers { // a name server may not be covered by any specific route
 			if a, err := netip.ParseAddr(n); err == nil {
 				used = append(used, netip.PrefixFrom(a.WithZone(""), a.BitLen()))
 			}

@@ -12,7 +12,7 @@ import (
 //go:embed inventory.tmpl
 var layout string
 
-// page is the data for inventory.tmpl.
+// page is the data for inventory.tmpl, the template from which an initial inventory file is rendered.
 type page struct {
 	Cluster              string
 	Masters              []string

@@ -9,8 +9,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/resource"
 )
 
-// batch collects the files to write on one host. Files that become due while a command runs are
-// written together by the next command. The first ones are written at once.
+// batch groups the file writes of one host to save SSH round trips. The first write is sent immediately. Writes
+// that are queued while a command is running are sent together in the next command.
 type batch struct {
 	mu     sync.Mutex
 	due    []*pendingWrite
@@ -25,8 +25,7 @@ type pendingWrite struct {
 	done  chan error // receives the result; has a buffer of 1
 }
 
-// write writes the files of a change, together with others that are due on its host, and returns
-// the result.
+// write queues the files of a change in its host's batch, and waits until they are written and verified.
 func (r *run) write(n *node, res resource.FileSet) error {
 	files, err := res.Files(n.change)
 	if err != nil {
@@ -45,7 +44,7 @@ func (r *run) write(n *node, res resource.FileSet) error {
 	return <-w.done
 }
 
-// writeDue writes until no files are due.
+// writeDue writes the batch's queued files until the queue is empty.
 func (r *run) writeDue(b *batch) {
 	for {
 		b.mu.Lock()

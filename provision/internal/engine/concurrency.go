@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// slots limits the number of concurrent changes. When a slot is free, the change with the longest
-// chain of changes after it goes first, because that chain determines the duration of the run.
+// slots is a priority semaphore that limits the number of concurrent changes. A free slot goes to the change
+// with the highest rank, which is the length of the longest chain of changes that wait for it, because that
+// chain determines the duration of the run.
 type slots struct {
 	mu    sync.Mutex
 	free  int
@@ -40,7 +41,7 @@ func (p *slots) acquire(ctx context.Context, rank int) error {
 	defer p.mu.Unlock()
 	if i := slices.Index(p.waiting, w); i >= 0 {
 		p.waiting = slices.Delete(p.waiting, i, i+1)
-	} else { // it got a slot at the same moment
+	} else { // a slot was assigned just as ctx ended, so give it back
 		p.free++
 		p.assign()
 	}

@@ -33,8 +33,8 @@ func (r *run) checkDisruption(c plan.Change) error {
 	return err
 }
 
-// skipDependents records a failure, so that no further changes start on the host, and no further
-// rolling changes of its kind on other hosts.
+// skipDependents records that c failed, so that no further changes start on its host. If c is part of a rolling
+// change (a group with the same Serial, applied host by host), the rollout stops on the other hosts too.
 func (r *run) skipDependents(c plan.Change, err error) {
 	if c.ID.Host() == plan.ClusterHost || r.onlyWaits(c.ID) {
 		return // only the changes that depend on it are skipped

@@ -72,18 +72,18 @@ func (e Engine) Run(ctx context.Context, p plan.Plan) report.Report {
 	return rep
 }
 
-// node is a pending change in the graph.
+// node is a pending change in the dependency graph, not a Kubernetes node.
 type node struct {
 	change     plan.Change
 	needs      []*node      // pending changes that it depends on
-	after      []*node      // pending changes that come before it, although what it needs of them is already as wanted
-	deferred   bool         // it was deferred, because it or a dependency must not be disrupted now
+	after      []*node      // pending changes that only have to be ordered before this one
+	deferred   bool         // left for a later run, because it or a dependency is unsafe to disrupt now
 	rank       int          // length of the longest chain of changes after it
-	headStart  bool         // it is large and starts before other large changes
+	headStart  bool         // a large download that starts before the other large ones
 	onEnd      func()       // called when a change with a head start has ended; may be nil
 	dependents []*node      // changes that come after it
-	turn       *turn        // its turn in a rolling change; nil if it may run on all hosts at once
-	trialFor   *queue       // the queue whose other hosts wait for its result; may be nil
+	turn       *turn        // its place in a host-by-host rollout; nil if all hosts may change at once
+	trialFor   *queue       // the rollout for which this change is a canary; may be nil
 	waitsFor   atomic.Int32 // number of changes that it still waits for
 	outcome    report.Outcome
 }
@@ -98,7 +98,7 @@ type run struct {
 
 	mu            sync.Mutex
 	failedHosts   map[string]error // why no further changes start on a host
-	haltedSerials map[string]error // why no further changes with a Serial start
+	haltedSerials map[string]error // why a rollout was halted, by Serial (the rollout's name)
 	running       map[plan.ID]bool
 }
 
@@ -176,8 +176,8 @@ func (r *run) start(n *node) {
 // limits the rest.
 const apiChanges = 16
 
-// rank computes the length of the chain after each change, and how many changes each host expects
-// at the beginning.
+// rank sets each change's priority: the length of the longest chain of changes that wait for it. It also counts
+// the changes that can start immediately on each host; see slots.expected.
 func (sc *schedule) rank(p plan.Plan) {
 	for _, c := range slices.Backward(p.Changes) {
 		n := sc.nodes[c.ID]
@@ -240,7 +240,7 @@ func (r *run) execute(n *node) report.Outcome {
 			}
 		}
 		r.skipDependents(c, err)
-		// Evidence is only added here; later changes on this host refer to this error without it.
+		// Add diagnostics such as logs only now, so that the errors of skipped changes do not repeat them.
 		err = resource.Explained(r.context(c.ID), r.Resources[c.ID], r.Env, err)
 		r.emit(report.Event{Kind: kind, ID: c.ID, Action: c.Action, Err: err, Took: took})
 		return report.Outcome{Change: c, Kind: kind, Err: err, Took: took}
@@ -249,13 +249,12 @@ func (r *run) execute(n *node) report.Outcome {
 	return report.Outcome{Change: c, Kind: report.Done, Took: took}
 }
 
-// recheckAfter is the duration of Enter after which the disruption check is repeated. Enter may wait
-// minutes for another process on the host.
+// recheckAfter is a threshold: if Enter took at least this long, the disruption check is repeated. Enter may
+// wait minutes for another process on the host.
 const recheckAfter = time.Second
 
-// missingDependency returns an error if a change before this one was not done. A dependency must be done. A
-// change that only comes before it may also have been deferred, because what this change needs of
-// it is already as wanted.
+// missingDependency returns an error if a predecessor of n was not completed. Changes in n.needs must be done.
+// Changes in n.after only determine the order, so they may also have been deferred.
 func (n *node) missingDependency() error {
 	var left *node
 	for i, need := range slices.Concat(n.needs, n.after) {
@@ -278,10 +277,9 @@ func notDone(need *node) error {
 	return fmt.Errorf("needs %s, which was %s", need.change.ID, need.outcome.Kind)
 }
 
-// slots returns the slots that a change needs: one of its host. Files share a command and need
-// none, nor do changes that only wait. Large changes have slots of their own, so that small ones do
-// not wait for them. A rolling change gets its turn first, so that it does not occupy a slot while
-// it waits.
+// slots returns the per-host semaphores that a change must acquire. Batched file writes and changes that only
+// wait need none. Large changes have a separate semaphore, so that they do not delay small ones. A rolling
+// change acquires its slot only once the rollout has reached its host.
 func (sc *schedule) slots(c plan.Change) []*slots {
 	var out []*slots
 	_, written := sc.Resources[c.ID].(resource.FileSet)

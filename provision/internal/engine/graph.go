@@ -7,15 +7,15 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// connect sets the pending changes that each node comes after: its dependencies, and the pending
-// changes before a dependency that is already as wanted. A condition that is met now does not
-// remove the changes before it, because they may affect it. p.Changes is sorted by dependencies.
+// connect builds the edges of the dependency graph, whose nodes are the pending changes of p. A node's needs are
+// its direct dependencies that are pending. If a dependency requires no change, the pending changes that precede
+// it go into the node's after list, because they may still affect it. p.Changes is topologically sorted.
 //
-// A unit that has run before and is down now is started regardless of the cluster's health: it does
-// not wait for conditions, nor for API objects that exist, but only for the changes before those.
+// A systemd unit that has run before and is down now must be able to start in an unhealthy cluster. It therefore
+// skips its passable predecessors, and waits for their predecessors instead.
 func (sc *schedule) connect(p plan.Plan) {
-	behind := map[plan.ID]map[*node]bool{} // changes before a resource that is already as wanted
-	beyond := map[*node]map[*node]bool{}   // changes before a passable change that are not passable themselves
+	behind := map[plan.ID]map[*node]bool{} // pending predecessors of each resource that needs no change
+	beyond := map[*node]map[*node]bool{}   // nearest non-passable predecessors of each passable change
 	past := func(set map[*node]bool) map[*node]bool {
 		out := map[*node]bool{}
 		for n := range set {
@@ -59,8 +59,8 @@ func (sc *schedule) connect(p plan.Plan) {
 	}
 }
 
-// passable reports whether a unit that is down need not wait for a change: a condition, or a change
-// to an API object that exists.
+// passable reports whether a unit that is down may start without waiting for c. That is so if c only waits for a
+// condition, such as an etcd quorum, or changes an existing API object.
 func passable(c plan.Change) bool {
 	return c.Condition || c.ID.Host() == plan.ClusterHost && c.Action != plan.Create
 }

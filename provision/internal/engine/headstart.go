@@ -7,8 +7,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// headStart is how long some large changes may run before the other large ones start. With a slow
-// mirror, the others do not wait longer.
+// headStart is the longest time for which large changes (downloads) on the critical path run alone, before the
+// other large changes start. The limit keeps a slow mirror from delaying the others indefinitely.
 const headStart = 10 * time.Second
 
 // commonConditions returns the conditions that most hosts wait for, such as an API that answers.
@@ -41,9 +41,9 @@ func walk(from []*node, next func(*node) []*node, visit func(*node)) {
 	}
 }
 
-// giveHeadStart gives a head start to large changes that a hub depends on. In a new cluster these are the
-// releases of etcd and the API server, which all hosts wait for. r.headStartOver is closed when the head
-// start is over.
+// giveHeadStart prioritizes the large changes that the commonConditions depend on. In a new cluster these are
+// the downloads of etcd and the API server, which all hosts wait for. r.headStartOver is closed when they have
+// ended, or after headStart.
 func (r *run) giveHeadStart() {
 	var leading []*node
 	walk(r.commonConditions(), func(n *node) []*node { return append(n.needs[:len(n.needs):len(n.needs)], n.after...) }, func(n *node) {

@@ -8,15 +8,17 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// hostSession is the time from the first to the last change on a host.
+// hostSession tracks the changes of one host, so that the hook Engine.Enter is called once before the first
+// change, and Engine.Leave once after the last.
 type hostSession struct {
 	remaining atomic.Int32  // changes that have not ended
 	entered   atomic.Bool   // Enter has been called
-	entering  chan struct{} // closed when err is set to its result
+	entering  chan struct{} // closed once err holds the result of Enter
 	err       error
 }
 
-// countChange counts a change of a host. Changes that only wait are not counted: they would delay Leave.
+// countChange adds a change to its host's session. Changes that only wait for a condition are left out, because
+// they would delay Leave.
 func (sc *schedule) countChange(id plan.ID) {
 	if id.Host() == plan.ClusterHost || sc.onlyWaits(id) {
 		return
@@ -29,7 +31,7 @@ func (sc *schedule) countChange(id plan.ID) {
 	v.remaining.Add(1)
 }
 
-// session returns the visit that a change belongs to, or nil.
+// session returns the hostSession that a change belongs to, or nil.
 func (sc *schedule) session(id plan.ID) *hostSession {
 	if sc.onlyWaits(id) {
 		return nil
@@ -37,8 +39,8 @@ func (sc *schedule) session(id plan.ID) *hostSession {
 	return sc.sessions[id.Host()]
 }
 
-// enterHost calls Enter for the first change of a host; the others wait for the result. A stop cancels
-// it, because nothing has been changed yet.
+// enterHost calls Enter for the first change of a host; the host's other changes wait for the result. Stopping
+// the run cancels Enter immediately, because nothing has been changed on the host yet.
 func (r *run) enterHost(c plan.Change) error {
 	v := r.session(c.ID)
 	if v == nil || r.Enter == nil {

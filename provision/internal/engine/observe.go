@@ -15,8 +15,8 @@ import (
 // disk, etcd and the API servers can be unready for seconds.
 const observeLimit = 30 * time.Second
 
-// observeAgain observes a changed resource. Only the cluster is retried; a host that cannot be probed
-// counts as lost.
+// observeAgain reads a resource's state after a change, so that the change can be verified. Reads of cluster
+// resources are retried for up to observeLimit. Reads of a host are not retried.
 func (r *run) observeAgain(res resource.Resource, id plan.ID, waiting func(string)) (have plan.State, err error) {
 	if id.Host() != plan.ClusterHost {
 		return r.observe(r.work, res, id)
@@ -31,7 +31,8 @@ func (r *run) observeAgain(res resource.Resource, id plan.ID, waiting func(strin
 	return have, err
 }
 
-// inlineProbe returns a probe that can be appended to the last command of a change.
+// inlineProbe returns a script that reads the host's state and can be appended to the last command of a change,
+// which saves an SSH round trip. It returns nil if there is no such script.
 func (e Engine) inlineProbe(host string, scope facts.Scope) *resource.InlineProbe {
 	if host == plan.ClusterHost || e.ProbeScript == nil {
 		return nil
@@ -72,7 +73,7 @@ func verify(c plan.Change, have plan.State, err error) error {
 	return nil
 }
 
-// observe observes a resource again.
+// observe reads the current state of a resource from its host or from the cluster.
 func (e Engine) observe(ctx context.Context, res resource.Resource, id plan.ID) (plan.State, error) {
 	seen := resource.Observation{Cluster: e.Env.Cluster}
 	if name := id.Host(); name != plan.ClusterHost {

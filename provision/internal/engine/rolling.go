@@ -9,10 +9,10 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// turn is the turn of a unit in a rolling change. For a unit that runs on every host, it starts
-// with the first change to a file that only this unit reads, and ends with the unit itself. A bad
-// setting is thus written to one host only, not to all disks, where it would take effect with the
-// next start. resource.InTurn has the exceptions.
+// turn is the period in which one host may update a systemd unit during a rolling (host-by-host) change. It
+// covers the writes of files that only this unit reads, and ends after the unit's restart. A bad setting thus
+// reaches only the first host, instead of being written everywhere and breaking each unit at its next start. See
+// resource.InTurn for the exceptions.
 type turn struct {
 	of     *node
 	once   sync.Once
@@ -20,13 +20,14 @@ type turn struct {
 	err    error // why the unit is not changed
 }
 
-// queue is the queue of the rolling changes with the same Serial.
+// queue limits how many hosts have their turn at once. There is one queue for each Serial, the name of a group
+// of rolling changes, such as "kubelet".
 type queue struct {
 	slots
 	maxSlots int // maximum number of slots: 1 if only one host may be disrupted at a time
 
-	// trials counts units that are down and have never run with their wanted inputs. The other hosts
-	// wait for them: whether they start shows whether the inputs are good.
+	// trials counts the unfinished canaries: units that are already down and have never run with their new
+	// files. The other hosts wait for them, because their start tests those files without disrupting anything.
 	trials     atomic.Int32
 	trialsDone chan struct{} // closed when trials is 0
 }
@@ -60,8 +61,8 @@ func (sc *schedule) buildQueues(p plan.Plan) {
 			l.maxSlots = max(minParallel, len(sc.Env.Hosts)/10)
 		}
 		due := sc.pendingInputs(n)
-		if wide && sc.down(c) { // it is out of service, so it can be tried at once
-			if len(due)+len(n.needs)+len(n.after) == 0 && sc.neverStarted(c) { // otherwise it could wait for a change that waits for it
+		if wide && sc.down(c) { // the unit is already down, so it needs no turn
+			if len(due)+len(n.needs)+len(n.after) == 0 && sc.neverStarted(c) { // with dependencies, it could deadlock
 				n.trialFor = l
 				l.trials.Add(1)
 			}
@@ -72,7 +73,7 @@ func (sc *schedule) buildQueues(p plan.Plan) {
 		}
 		n.turn = &turn{of: n}
 		for _, input := range due {
-			if sc.down(c) { // others may be down for the same reason, and need each other to start
+			if sc.down(c) { // write the files now: quorum members that are down need each other to start
 				break
 			}
 			if readers[input] == 1 && resource.InTurn(sc.Resources[c.ID], sc.Resources[input.change.ID]) {

@@ -12,8 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// Finish returns a context for running changes. It ends after ctx and the grace period, with the
-// same cause. Some causes leave no grace period.
+// Finish returns a context that lets running changes finish after ctx is canceled. It is canceled one grace
+// period after ctx, with the same cause. See remainingGrace for the exception.
 func Finish(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
 	work, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	unwatch := context.AfterFunc(ctx, func() {
@@ -31,8 +31,8 @@ func Finish(ctx context.Context, grace time.Duration) (context.Context, context.
 	}
 }
 
-// remainingGrace returns the remaining grace period. It is 0 if another run may already be changing the
-// cluster.
+// remainingGrace returns grace, or 0 if the cause of ctx's cancellation demands an immediate stop. That is the
+// case after the loss of the cluster-wide lock, when another drover run may already be making changes.
 func remainingGrace(ctx context.Context, grace time.Duration) time.Duration {
 	if c, ok := context.Cause(ctx).(interface{ Immediately() bool }); ok && c.Immediately() {
 		return 0
@@ -40,8 +40,8 @@ func remainingGrace(ctx context.Context, grace time.Duration) time.Duration {
 	return grace
 }
 
-// context returns the context of a change. Changes that only wait are canceled at once, because
-// they leave nothing unfinished.
+// context returns the context for applying a change. Gates (waits for a cluster condition) and other changes
+// that only wait get no grace period, because canceling them leaves nothing unfinished.
 func (r *run) context(id plan.ID) context.Context {
 	if _, gate := r.Resources[id].(resource.Gate); gate || r.onlyWaits(id) {
 		return r.ctx
@@ -85,8 +85,7 @@ func (r *run) reportStop() (release func()) {
 	})
 }
 
-// OnStop calls tell when ctx ends. After release has returned, tell is neither running nor called
-// again.
+// OnStop calls notify when ctx ends. After release has returned, notify is not running and will not be called.
 func OnStop(ctx context.Context, notify func()) (release func()) {
 	notified := make(chan struct{})
 	unwatch := context.AfterFunc(ctx, func() {
@@ -103,7 +102,7 @@ func OnStop(ctx context.Context, notify func()) (release func()) {
 // maxListed is how many running changes the event lists.
 const maxListed = 10
 
-// Stopping returns the event for a stop.
+// Stopping returns the progress event that announces that the run is stopping, and lists the running changes.
 func Stopping(ctx context.Context, running []string, grace time.Duration) report.Event {
 	text := "no further changes are started; none was running"
 	grace = remainingGrace(ctx, grace)

@@ -23,7 +23,7 @@ import (
 
 // Config says how to connect to the members.
 type Config struct {
-	Endpoints []string // of some members: "https://10.90.0.11:2379"
+	Endpoints []string // client URLs of one or more members: "https://10.90.0.11:2379"
 
 	CA        []byte // PEM
 	Cert, Key []byte // PEM: client certificate
@@ -163,7 +163,7 @@ func (c *Client) Members(ctx context.Context) ([]Member, error) {
 	if err == nil || len(c.config.Endpoints) == 1 {
 		return members, err
 	}
-	// A learner may have been asked, which refuses. Ask the endpoints one by one.
+	// The request may have gone to a learner, which rejects it. Try the endpoints one by one.
 	for _, endpoint := range c.config.Endpoints {
 		one, oneErr := c.open(endpoint)
 		if oneErr != nil {

@@ -106,8 +106,8 @@ func (c *Client) Remove(ctx context.Context, id uint64) error {
 	return nil
 }
 
-// MoveLeader moves the leadership away from a member, if it is the leader. The new leader is the
-// voting member that answers and has the highest Raft index, except those in not.
+// MoveLeader transfers the leadership away from the member from, if it is the leader. The new leader is the
+// responding voting member with the highest Raft index. Members whose IDs are listed in not are never chosen.
 func (c *Client) MoveLeader(ctx context.Context, from uint64, not ...uint64) error {
 	s, err := c.Status(ctx)
 	if err != nil {
@@ -172,7 +172,7 @@ func (c *Client) changeMembers(ctx context.Context, s Status, do func(context.Co
 	return client.cause(err)
 }
 
-// permitted calls do within the time limit of Permit.
+// permitted calls do if Config.Permit allows a change, under the deadline that Permit sets.
 func (c *Client) permitted(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()

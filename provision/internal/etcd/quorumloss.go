@@ -22,9 +22,9 @@ func (s Status) Losing(names ...string) Quorum {
 // loses nothing. A single check can be wrong, because it may coincide with an election.
 var ErrNoQuorum = errors.New("etcd has no quorum")
 
-// CanStop returns nil if a member can be stopped for a moment without losing the quorum, or if the
-// cluster is too small for that at all. Otherwise the error names the members that do not answer.
-// Without a quorum, it wraps ErrNoQuorum.
+// CanStop returns nil if the named member can be stopped briefly without losing the quorum. It also returns nil
+// for a cluster of one or two voting members, where any restart loses the quorum. Otherwise the error names the
+// members that do not answer, and wraps ErrNoQuorum if the quorum is already lost.
 func (s Status) CanStop(name string) error {
 	now, without := s.Quorum(), s.Losing(name)
 	if without.Has() || (Quorum{Voters: now.Voters, Answers: now.Voters - 1}).Spare() < 0 {

@@ -14,7 +14,8 @@ import (
 // entries for each start.
 const journalEntries = 400
 
-// readJournal returns a command that prints the current start of a unit and the end of its journal.
+// readJournal returns a shell script that prints a systemd unit's invocation ID (which identifies its current
+// start), its restart count, and its last journal entries as JSON.
 func readJournal(unit string) string {
 	return fmt.Sprintf(`systemctl show --property=InvocationID,NRestarts %[1]s
 journalctl --no-pager --all -o json --output-fields=MESSAGE,INVOCATION_ID,_SYSTEMD_INVOCATION_ID -n %[2]d -u %[1]s 2>&1
@@ -44,17 +45,18 @@ func (e entry) text() string {
 		return text
 	}
 	var codes []int
-	_ = json.Unmarshal(e.Message, &codes) // otherwise there is nothing to show
+	_ = json.Unmarshal(e.Message, &codes) // on error, the message stays empty
 	raw := make([]byte, len(codes))
 	for i, c := range codes {
-		raw[i] = byte(c) // it is a byte
+		raw[i] = byte(c) // journalctl prints values from 0 to 255
 	}
 	return string(raw)
 }
 
-// sinceStart returns the messages since the current start of the unit, including automatic restarts,
-// because each start may end before it logs the reason. Messages of journalctl itself are included.
-// If the current start is unknown, all messages are returned.
+// sinceStart parses the output of readJournal's script and returns the messages since the unit was last started
+// explicitly. That covers all automatic restarts, because the latest attempt may not have logged the cause of
+// the failure. Messages of journalctl itself are included. If the invocation ID is missing from the output, all
+// messages are returned.
 func sinceStart(out string) []string {
 	var entries []entry
 	var starts, said []string

@@ -18,11 +18,11 @@ const (
 // errorLine matches lines that report an error, in the formats of klog, etcd, containerd, HAProxy and Go.
 var errorLine = regexp.MustCompile(`^[EF]\d{4} |level"?[=:]"?(error|fatal|panic)|\[ALERT\]|^panic:|^[Ee]rror|already in use`)
 
-// digits matches the parts in which two lines with the same message differ.
+// digits matches numbers, such as timestamps and PIDs, which are ignored when looking for duplicate lines.
 var digits = regexp.MustCompile(`[0-9]+`)
 
-// summary returns the end of a log, after the errors before that, without duplicates. A program that
-// was restarted may have logged the cause long before its last line.
+// summary shortens a log for an error report. It returns the last lines, preceded by distinct error lines from
+// earlier in the log: a program that was restarted may have logged the cause long before its last line.
 func summary(lines []string) []string {
 	lines = slices.DeleteFunc(slices.Clone(lines), func(l string) bool { return strings.TrimSpace(l) == "" })
 	if len(lines) == 0 {

@@ -11,8 +11,8 @@ import (
 // maxPods is the number of pods to describe.
 const maxPods = 3
 
-// Pods describes the pods of Deployments and DaemonSets that are not ready. If node is not empty,
-// only the pods on that node.
+// Pods returns diagnostics for the unready pods of the Deployments and DaemonSets in keys, for use in an error
+// message. If node is not empty, only the pods on that node are included.
 func Pods(ctx context.Context, api *kube.Client, node string, keys ...kube.Key) string {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
@@ -31,7 +31,7 @@ func Pods(ctx context.Context, api *kube.Client, node string, keys ...kube.Key) 
 	return strings.Join(out, "\n")
 }
 
-// Pod describes a pod.
+// Pod returns diagnostics for one pod: its state, its latest events and the end of its log.
 func Pod(ctx context.Context, api *kube.Client, namespace, name string) string {
 	return pod(ctx, api, kube.UnreadyPod{Namespace: namespace, Name: name})
 }

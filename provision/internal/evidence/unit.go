@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
-// Limit is the time limit for collecting the evidence about one thing.
+// Limit is the timeout for collecting the diagnostics of one failure, such as a unit's journal or a pod's log.
 const Limit = 10 * time.Second
 
 // marker starts the lines that separate the sections in the output of the script.

@@ -8,15 +8,14 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// askBIRD queries the sessions of Calico's BIRD on a host. The host has BIRD's socket, but no
-// client for it; the container has both. Entering the container's file system needs neither the API
-// nor the container runtime, which may be broken. nsenter is the same on all distributions, chroot
-// is not. With -r, the client cannot change anything. One grep finds the processes by name.
+// askBIRD defines a shell function that prints the BGP sessions of BIRD, Calico's BGP daemon. The client,
+// birdcl, exists only in the calico-node container, so the function finds the bird process and enters its file
+// system. This needs neither the API nor the container runtime, which may be broken. It uses nsenter because
+// chroot differs between distributions. The flag -r makes birdcl read-only.
 //
-// The client binary belongs to the container, and any pod may name a process bird. Therefore the
-// process must be on the host's network, like calico-node and unlike unprivileged pods. The client
-// runs as an unprivileged user with the group of the socket, so that it has no privileges to leave
-// the container.
+// Running a container's binary is a risk, since any pod may name a process bird. The process must therefore be
+// in the host's network namespace, which rules out unprivileged pods. In addition, birdcl runs as an
+// unprivileged user in the group of BIRD's socket, so that it cannot escape from the container.
 const askBIRD = `bird() {
   for d in $(grep -lsx bird /proc/[0-9]*/comm); do
     d=${d%/comm}

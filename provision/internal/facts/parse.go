@@ -19,7 +19,7 @@ func parse(out host.Output, shared *interner) (Snapshot, error) {
 		Units: map[string]Unit{}, Sysctls: map[string]string{}, Commands: map[string]bool{},
 	}}
 	for _, part := range out.Sections {
-		if part.Name == "trouble" { // what was not seen may be there
+		if part.Name == "trouble" { // the script hit an error, so the snapshot would be incomplete
 			return s.Snapshot, errors.New(part.Args)
 		}
 		if err := s.section(part.Name, part.Body); err != nil {
@@ -158,7 +158,7 @@ func (s *parser) contents(body string) error {
 		case line[0] == '>':
 			if f, ok := s.Files[name[1:]]; ok {
 				f.Link = s.intern(text)
-				s.Files[s.intern(name[1:])] = f // an assignment also replaces the key
+				s.Files[s.intern(name[1:])] = f // assigning also replaces the map's key, so intern it
 			}
 		case isPair:
 			if name != current {
@@ -232,10 +232,10 @@ func digest(line string) (name, sum string, err error) {
 	return name, "sha256:" + sum, nil
 }
 
-// withoutFiles is a unit without files that exists everywhere. After any unit was enabled, recent
-// versions of systemd (seen with 257, not with 252) report for all units that their files have
-// changed, until a daemon-reload. If they report it for this unit, it is wrong for the others too.
-// This unit is queried before and after the others, because the state may change in between.
+// withoutFiles is a systemd unit that exists on every host and has no unit file. It serves to detect false
+// reports of NeedDaemonReload: after any unit is enabled, systemd 257 (but not 252) sets that flag on all units
+// until the next daemon-reload. If it is set on this unit, it is ignored for all units. This unit is queried
+// both before and after the others, because the flag may change in between.
 const withoutFiles = "init.scope"
 
 func (s *parser) units(body string) {

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// Scope says what to probe.
+// Scope selects what a probe reads. A probe is a read-only shell script that reports a host's state.
 type Scope struct {
 	// Trees are directories to read recursively.
 	Trees []string
@@ -50,7 +50,7 @@ func Union(scopes ...Scope) Scope {
 // disk that is also used by others.
 const digestLimit = 10 * time.Minute
 
-// Probe probes a host.
+// Probe runs the probe script for s on a host and returns the parsed result.
 func Probe(ctx context.Context, h host.Reader, s Scope) (Snapshot, error) {
 	snap, _, err := ProbeAfter(ctx, h, s, "")
 	return snap, err
@@ -72,7 +72,7 @@ type recent struct {
 // mostRecent is how many scripts a Prober keeps: masters, nodes, and hosts that differ.
 const mostRecent = 8
 
-// Probe probes a host.
+// Probe is like the function Probe, but reuses cached scripts and strings.
 func (p *Prober) Probe(ctx context.Context, h host.Reader, s Scope) (Snapshot, error) {
 	snap, _, err := probe(ctx, h, p.script(s), len(s.Digested) > 0, &p.strings)
 	return snap, err
@@ -136,12 +136,12 @@ type script struct {
 	sections []string
 }
 
-// script returns the script with another one before it.
+// script builds the probe script. If before is not empty, it runs first, in a subshell.
 func (s Scope) script(before string) script {
 	var sections []string
 	var b strings.Builder
 	b.Grow(8 << 10)
-	b.WriteString("# drover probe\nexport LC_ALL=C\ncd /\n") // find complains of where root may not be
+	b.WriteString("# drover probe\nexport LC_ALL=C\ncd /\n") // find fails in an unreadable working directory
 	if before != "" {
 		b.WriteString("(\n" + before + ")\n")
 	}
@@ -151,8 +151,8 @@ func (s Scope) script(before string) script {
 		sections = append(sections, name)
 	}
 
-	// Read by head, not by the shell: some shells read byte by byte, and the kernel returns only
-	// one byte of these files then.
+	// Use head rather than the shell's read: some shells read byte by byte, and then get only the first byte of
+	// these kernel files.
 	values := []string{machineID, hostname, memory, processors}
 	for _, key := range s.Sysctls {
 		values = append(values, sysctls+strings.ReplaceAll(key, ".", "/"))
@@ -226,8 +226,9 @@ find did not come to its end"
 	return b.String()
 }
 
-// troubles reports the errors of find, except those for files that do not exist. Of files that grep or
-// sha256sum cannot read, only drover's notes are reported: the others count as different from what is wanted.
+// troubles is the script fragment that reports the errors of find, except those for missing files. Read errors
+// of grep and sha256sum are reported only for drover's state files (*.drover). Any other unreadable file is
+// treated as differing from its wanted content.
 const troubles = `set -f; IFS='
 '
 for l in $said; do
@@ -297,7 +298,8 @@ func quoted(words []string) []string {
 	return out
 }
 
-// Printed splits the output of a script from the output of the probe after it.
+// Printed splits the output of a command with an appended probe into the command's part (printed) and the
+// probe's part (answer).
 func Printed(out []byte) (printed, answer []byte) {
 	before, rest, found := bytes.Cut(out, []byte("\n"+marker))
 	if !found {

@@ -8,16 +8,15 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// The commands that RoutingShell runs on a BIG-IP. Their output has the same names in
-// Snapshot.Texts.
+// The commands that RoutingShell runs on a BIG-IP. Each is also the key of its output in Snapshot.Texts.
 const (
 	RunningConfig = "show running-config"
 	Neighbors     = "show ip bgp neighbors"
 	Routes        = "show ip route bgp"
 )
 
-// RoutingShell reads the configuration, the BGP sessions and the learned routes of a BIG-IP with
-// imish. Each command takes a round trip, because the shell of a BIG-IP is not suited for scripts.
+// RoutingShell reads the routing configuration, BGP sessions and learned routes of a BIG-IP with imish, its
+// routing CLI. Each command takes an SSH round trip, because the shell of a BIG-IP is not suited for scripts.
 func RoutingShell(ctx context.Context, h host.Reader) (Snapshot, error) {
 	s := Snapshot{Host: h.Name(), Texts: map[string]string{}}
 	for _, show := range []string{RunningConfig, Neighbors, Routes} {
@@ -30,7 +29,8 @@ func RoutingShell(ctx context.Context, h host.Reader) (Snapshot, error) {
 		}
 		s.Texts[show] = string(res.Stdout)
 	}
-	// What imish says instead, as while its daemon starts, would read as a BIG-IP without BGP.
+	// Require a complete configuration. imish may print a message instead, for example while its daemon starts,
+	// and that would be mistaken for a configuration without BGP.
 	if have := strings.TrimSpace(s.Texts[RunningConfig]); have != "end" && !strings.HasSuffix(have, "\nend") {
 		return s, fmt.Errorf("%s: imish %q prints no whole configuration, which ends with `end`: it ends with %q", h.Name(), RunningConfig, have[strings.LastIndex(have, "\n")+1:])
 	}

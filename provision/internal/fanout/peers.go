@@ -49,14 +49,14 @@ const (
 
 // Source says from where a host downloads a release and whether it then serves a copy.
 type Source struct {
-	// URL is the copy on another host. Empty means the origin.
+	// URL locates a copy on another host. If it is empty, the file comes from the origin: the mirror or drover.
 	URL  string
 	From string // the name of that host
-	// Copies is the directory for the verified file, or a link to it, named by its digest. Empty
-	// means that no other host needs a copy.
+	// Copies is the directory in which the host stores the verified file (or a link to it) under its digest, in
+	// order to serve it. It is empty if the host is not to serve a copy.
 	Copies string
-	// Begin is the start of the script, which finds the sshd process of drover's connection. Serve
-	// is the part that serves the directory.
+	// Begin and Serve are shell fragments for the installation script. Begin runs first and finds the sshd
+	// process of drover's connection. Serve starts the HTTP server for Copies.
 	Begin, Serve string
 }
 
@@ -71,7 +71,7 @@ type Config struct {
 	Warn func(host, text string)
 }
 
-// Peers are the hosts that share downloads.
+// Peers distributes release files by letting hosts download them from each other over HTTP.
 type Peers struct {
 	conf  Config
 	swarm *Swarm
@@ -126,7 +126,7 @@ func (p *Peers) markCannotServe(name, why string) {
 	}
 }
 
-// source converts a grant into the input of an installation script.
+// source converts g, the Swarm's choice of a download source, into the input of an installation script.
 func (p *Peers) source(h host.Writer, sha256 string, g Grant) Source {
 	w := Source{From: g.From}
 	if g.From != Origin {

@@ -8,7 +8,8 @@ import (
 	"sync"
 )
 
-// Origin stands for the origin in Grant.From.
+// Origin is the value of Grant.From for a download from the original source (the mirror, or the machine that
+// runs drover) rather than from another host.
 const Origin = ""
 
 const (
@@ -18,10 +19,10 @@ const (
 	// perOrigin is the same for the origin. With two, a finished release can spread while the next
 	// one downloads, and a single connection may not use the full bandwidth.
 	perOrigin = 2
-	// maxFailedSources is the number of hosts that fail to serve a downloader before it uses the origin.
+	// maxFailedSources is how many peers a host tries before it falls back to the origin.
 	maxFailedSources = 3
-	// maxFaults is the number of failed downloads after which a host is excluded if none has
-	// succeeded. A corrupt copy excludes it at once.
+	// maxFaults is the number of failed transfers after which a host that has never served one successfully is
+	// no longer used as a source. A corrupt copy excludes a host immediately.
 	maxFaults = 2
 )
 
@@ -38,7 +39,7 @@ func (f *Fault) Unwrap() error { return f.Err }
 // Grant tells a host from where to download a release.
 type Grant struct {
 	From string // the name of a host, or Origin
-	// Keep means that it should serve a copy, because other hosts still need it.
+	// Keep means that the downloading host should then serve the release, because other hosts still need it.
 	Keep bool
 }
 
@@ -59,7 +60,7 @@ type Swarm struct {
 // releaseState is the distribution of one release.
 type releaseState struct {
 	holders     []string      // hosts that have it, oldest first
-	waiting     []*downloader // oldest first, but after failed downloads at the front
+	waiting     []*downloader // in order of arrival, except that retries go to the front
 	downloading int           // running downloads, each of which may add a holder
 	wanted      int           // hosts that neither have it nor are downloading it
 }
@@ -229,7 +230,7 @@ func (s *Swarm) assignOrigin() {
 				return
 			}
 			if it.downloading > 0 && len(w.tried) == 0 {
-				break // the hosts after it are not retries either
+				break // retries are at the front, so all remaining hosts can wait for the running download
 			}
 			if s.needsOrigin(it, w) {
 				s.assign(it, w, Origin)

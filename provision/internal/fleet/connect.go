@@ -17,7 +17,7 @@ import (
 const (
 	// maxBurst is how many SSH connections may start at once. A firewall or bastion may treat more as an attack.
 	maxBurst = 16
-	// spread is the maximum random delay of each connection when there are more.
+	// spread is the maximum random delay before each connection when there are more than maxBurst hosts.
 	spread = 50 * time.Millisecond
 	// retryDelay is the pause before the second attempt to reach a host. It outlasts brief packet loss or an overloaded sshd.
 	retryDelay = 3 * time.Second
@@ -71,8 +71,9 @@ func (f *Fleet) target(h inventory.Host) ssh.Target {
 	return t
 }
 
-// ConnectAll connects to hosts in parallel. It calls ask, which may be nil, for each host once it is connected and the channel
-// from known is closed. It returns the errors by host.
+// ConnectAll connects to hosts in parallel and returns the errors by host name. If ask is not nil, it is called
+// to probe each connected host. That call waits until the channel known(name) is closed, which signals that the
+// caller has prepared the host's probe.
 func (f *Fleet) ConnectAll(
 	ctx context.Context, hosts []inventory.Host, known func(name string) <-chan struct{}, ask func(context.Context, Reader) error,
 ) map[string]error {

@@ -58,7 +58,7 @@ type Fleet struct {
 type connection struct {
 	*ssh.Conn
 	host   *inventory.Host
-	claims bool // the fleet lock uses it
+	claims bool // the connection is used to hold the fleet lock, and must stay open
 }
 
 // New returns a fleet without connections. The caller must close it.
@@ -122,8 +122,8 @@ func (f *Fleet) Reader(name string) Reader {
 	return c
 }
 
-// SecretsReader is Reader for commands that print secrets. It fails where sudo logs what they
-// print.
+// SecretsReader is like Reader, for commands that print secrets. It fails if sudo on the host logs the output of
+// commands.
 func (f *Fleet) SecretsReader(ctx context.Context, name string) (Reader, error) {
 	r := f.Reader(name)
 	_, waived := f.cluster.Preflight.Waiver("sudo-logs", name)
@@ -175,7 +175,8 @@ func (u unreached) DialContext(context.Context, string, string) (net.Conn, error
 	return nil, u.err
 }
 
-// ErrNotLocked is returned when a writer is requested without a lease.
+// ErrNotLocked is returned when a writer is requested without a lease on the fleet lock, which lets only one
+// drover run at a time change a cluster.
 var ErrNotLocked = errors.New("nothing is changed without the fleet's lock, and this run has not taken it")
 
 // Writer returns a fenced writer for a host. The host rejects its changes after a later holder of the lock has changed it.
@@ -192,7 +193,7 @@ func (f *Fleet) writer(name string, lease *lock.Lease) (*ssh.Writer, error) {
 		return nil, err
 	}
 	fence := ssh.Fence{Epoch: lease.Epoch, Dir: lock.EpochDir, Check: lease.Check, Superseded: func(err error) { lease.MarkLost(err.Error()) }}
-	if _, bigIP := f.cluster.BigIP(name); bigIP { // it keeps no epoch
+	if _, bigIP := f.cluster.BigIP(name); bigIP { // a BIG-IP does not store the fencing token
 		fence.Epoch = 0
 	}
 	return c.Writer(fence), nil
@@ -213,7 +214,8 @@ func (f *Fleet) FenceEarlierRuns(lease *lock.Lease) map[string]error {
 	return failed
 }
 
-// Claims returns the unfenced connection for acquiring, renewing and releasing the fleet lock on a host.
+// Claims returns the connection for managing claims, the files on a master that represent the fleet lock. Its
+// commands are not fenced, so they also work while the lock is not held.
 func (f *Fleet) Claims(name string) lock.Conn {
 	c, err := f.conn(name)
 	if err != nil {

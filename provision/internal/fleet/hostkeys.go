@@ -12,7 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/ssh"
 )
 
-// keysLimit is how long PuppetDB may take to answer: all hosts that have a certname wait for it.
+// keysLimit is the timeout for fetching SSH host keys from PuppetDB. The connections to all hosts that have a
+// Puppet certname wait for that query.
 const keysLimit = 20 * time.Second
 
 // maxClockSkew is how far a fact's timestamp may be ahead of PuppetDB's clock.

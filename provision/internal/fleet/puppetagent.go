@@ -61,8 +61,8 @@ func (p *PuppetAgents) Disable(ctx context.Context, name string, waiting func(st
 // enableLimit is the timeout for enabling an agent.
 const enableLimit = 20 * time.Second
 
-// Enable enables a host's agent if this run disabled it. It is not fenced, so that it works after the lock is lost. That is safe
-// because the agent's lock file names the run that disabled it.
+// Enable re-enables a host's agent if this run disabled it. Unlike other writes, it works even after the run has
+// lost the cluster-wide lock. That is safe because the agent's own lock file names the run that disabled it.
 func (p *PuppetAgents) Enable(ctx context.Context, name string) {
 	p.mu.Lock()
 	a, disabled := p.disabled[name]
@@ -96,7 +96,8 @@ func (c *agentCache) agent(name string) puppet.Agent {
 	return c.agents[name]
 }
 
-// KnowAgent records a host's agent after a probe. If a names only the same program, the details that are already known are kept.
+// KnowAgent records the Puppet agent that was found on a host. If the new record holds nothing but the Program
+// that is already cached, the cached record is kept, because it may have more details.
 func (c *agentCache) KnowAgent(name string, a puppet.Agent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

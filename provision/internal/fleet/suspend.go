@@ -10,9 +10,11 @@ import (
 	"github.com/droverctl/drover/provision/internal/ssh"
 )
 
-// Suspend closes the connection to a host that will probably not be needed again: an idle connection takes
-// about 70 KB. The host still counts as connected, and its reader reconnects on first use. Suspend does
-// nothing unless the fleet is read-only, so that a change always uses the connection of its probe.
+// Suspend closes the SSH connection to a host that will probably not be needed again: an idle connection takes
+// about 70 KB. The host still counts as connected, and its Reader reconnects on first use.
+//
+// Suspend does nothing if the connection is used for the cluster-wide lock (c.claims), or if the run may make
+// changes: a host must be changed over the same connection that its state was read from.
 func (f *Fleet) Suspend(name string) {
 	f.mu.Lock()
 	c := f.conns[name]

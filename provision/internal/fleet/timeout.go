@@ -9,9 +9,10 @@ import (
 	"github.com/droverctl/drover/provision/internal/ssh"
 )
 
-// silenceLimit returns how long a node may stay silent once all other hosts have answered, so that one dead node does not delay
-// the plan. The limit grows from the TCP connection to the handshake to the probe. While other hosts are still pending, only the
-// timeouts of package ssh apply.
+// silenceLimit returns how long a node may be unresponsive once all other hosts have answered, so that one dead
+// node does not delay planning. The limit is shortest for the TCP connection, longer for the SSH handshake, and
+// longest once the probe (the script that reads the host's state) has started, which asked indicates. While
+// other hosts are still pending, only the timeouts of package ssh apply.
 func silenceLimit(p ssh.Phase, asked bool) time.Duration {
 	switch {
 	case asked:

@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// WithUnreachable adds to err why hosts are unreachable, which may be its cause.
+// WithUnreachable joins err with the connection errors of the unreachable hosts (keyed by host name), because
+// they may explain err.
 func WithUnreachable(unreachable map[string]error, err error) error {
 	var causes manyUnreachable
 	for _, name := range slices.Sorted(maps.Keys(unreachable)) {

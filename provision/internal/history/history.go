@@ -32,18 +32,18 @@ const (
 	Stopped Outcome = "stopped" // by a signal, or because the fleet's lock was lost
 )
 
-// Run is one run that held the fleet's lock.
+// Run is the history record of one drover command that held the fleet lock, the cluster-wide lock for changes.
 type Run struct {
 	SchemaVersion int       `json:"schema_version"`
 	Run           string    `json:"run"`
-	Epoch         uint64    `json:"epoch"` // of the fleet's lock
+	Epoch         uint64    `json:"epoch"` // increases with each holder of the lock
 	Owner         string    `json:"owner"` // user@host
 	Command       string    `json:"command"`
 	Inventory     string    `json:"inventory"` // digest of the inventory, without secrets
 	Began         time.Time `json:"began"`
 	Ended         time.Time `json:"ended,omitzero"`
 	Outcome       Outcome   `json:"outcome"`
-	// Changes counts the changes by result: done, failed, skipped, left, cut.
+	// Changes counts the changes by result: done, failed, skipped, left (deferred) or cut (aborted).
 	Changes map[string]int `json:"changes,omitempty"`
 	// IDs lists some of the completed changes. More counts the rest.
 	IDs  []string `json:"ids,omitempty"`

@@ -1,4 +1,5 @@
-// Package identity decides which cluster a set of hosts belongs to, and whether a machine is the member
-// that the cluster knows under its name. It relies on the membership note that drover writes on each host
-// that joins. It refuses whatever is uncertain, so that a second cluster is never bootstrapped by mistake.
+// Package identity decides which cluster a group of hosts belongs to, and whether a machine really is the
+// cluster member whose name it has. It relies on the membership note, a file that drover writes on each host
+// that joins, naming the cluster and the host. Ambiguous cases are errors, so that a second cluster is never
+// bootstrapped by mistake.
 package identity

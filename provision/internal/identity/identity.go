@@ -27,12 +27,13 @@ const (
 // Result describes the cluster that the hosts belong to.
 type Result struct {
 	Phase Phase
-	// CAHolder is a master that holds the whole trust bundle; empty for New.
+	// CAHolder is a master that has the complete trust bundle (the cluster's CAs and shared keys); empty for
+	// New.
 	CAHolder string
 }
 
-// Scope returns what to probe on every host. It includes the lock, which shows whether another run may
-// have changed something since.
+// Scope returns the files to read on every host to identify its cluster. They include the trust bundle with its
+// checksum file (the seal), and the lock files, which later show whether another drover run has intervened.
 func Scope() facts.Scope {
 	s := facts.Scope{Trees: []string{lock.Dir}, Paths: []string{membership.Path, trust.Seal().Path, manifests.EtcdJoinPath, etcdWAL}}
 	for _, f := range trust.Files() {
@@ -50,7 +51,9 @@ func (e *UnreachedMastersError) Error() string {
 		strings.Join(e.Masters, ", "))
 }
 
-// Of identifies the cluster from the probes of the reachable hosts. After an error nothing may be changed.
+// Of determines whether the cluster is new, partly bootstrapped or existing. seen holds the state of the
+// reachable hosts, including their notes: the membership files that name a host's cluster. If Of returns an
+// error, the caller must not change any host.
 func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
 	notes, problems := readNotes(c, seen)
 	if problems.HasErrors() {

@@ -23,8 +23,8 @@ type Joiner struct {
 	Elsewhere bool
 }
 
-// Members reports whether every probed master has a membership note and is among the known etcd members,
-// so that none has to join.
+// Members reports whether all reachable masters are already members, so that none has to join. A member is
+// listed in known, the names of etcd's members, and has a note: the membership file written when a host joins.
 func Members(c *inventory.Cluster, seen map[string]facts.Snapshot, known []string) bool {
 	for _, m := range c.KubeMasters {
 		snap, reached := seen[m.Name]
@@ -99,7 +99,7 @@ func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, repla
 		}
 	case !data && named >= 0 && replaced:
 		return former(h, snap, members[named], noted)
-	case !data && named >= 0 && !noted: // Replaced may have missed it, if its list of members was outdated
+	case !data && named >= 0 && !noted: // the earlier check in Replaced misses this if its member list was stale
 		p := emptyMemberProblem(h)
 		p.Code = machineReplaced
 		return nil, p

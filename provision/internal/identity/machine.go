@@ -20,7 +20,8 @@ type Expected struct {
 	MachineID string // as its kubelet reported it; empty if unknown
 }
 
-// Match is the result of comparing a machine with the expected one.
+// Match is the result of comparing a machine with the expected one. It is based on the machine's membership
+// note, the file in which drover records the cluster and host name, or else on /etc/machine-id.
 type Match int
 
 // The results of Compare.

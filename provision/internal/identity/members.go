@@ -10,8 +10,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 )
 
-// Unlisted returns the members that are not in the inventory. They are kept, because a missing inventory
-// file must not remove hosts.
+// Unlisted returns the cluster members that are not in the inventory. drover leaves them in the cluster, because
+// an accidentally omitted inventory file must not remove hosts.
 func Unlisted(c *inventory.Cluster, members []cluster.Member) []cluster.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool {
 		_, named := c.Host(m.Name)
@@ -19,8 +19,9 @@ func Unlisted(c *inventory.Cluster, members []cluster.Member) []cluster.Member {
 	})
 }
 
-// Replaced refuses machines that have a member's name but are not that member: they lack its data. meant
-// reports whether the operator asked to replace or remove a host; then an empty machine is accepted.
+// Replaced returns an error if a host of the inventory has the name of a cluster member but appears to be
+// another machine, judging by its address and data. meant reports whether the operator asked to replace or
+// remove a host; in that case an empty machine is accepted.
 func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cluster.Member, meant func(name string) bool) error {
 	var problems diag.Problems
 	byName := map[string]cluster.Member{}
@@ -33,7 +34,7 @@ func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cl
 			continue
 		}
 		snap, reached := seen[h.Name]
-		if meant(h.Name) && (!reached || empty(snap)) { // the operation reports it if it is unreachable
+		if meant(h.Name) && (!reached || empty(snap)) { // the replace or remove command reports unreachable hosts
 			continue
 		}
 		if p := replaced(h, snap, reached, m); p != nil {
@@ -45,7 +46,7 @@ func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cl
 	return problems.Err()
 }
 
-// empty reports whether a machine has neither a membership note nor etcd data.
+// empty reports whether a machine has neither etcd data nor a note, the membership file written when it joins.
 func empty(snap facts.Snapshot) bool {
 	noted := HasNote(snap)
 	data := hasEtcdData(snap)
@@ -76,14 +77,14 @@ func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Mem
 			Detail:  "drover cannot move a master to another address: etcd's members find each other by it.",
 			Fix:     back,
 		}
-	// A run that was killed at the bootstrap leaves data, but no note yet.
+	// Both must be missing: an interrupted bootstrap leaves etcd data, but no membership file yet.
 	case reached && !noted && !data && m.Etcd:
 		return emptyMemberProblem(h)
 	}
 	return nil
 }
 
-// machineReplaced is the code of a machine that is not the member of its name.
+// machineReplaced is the diagnostic code for a machine that has a member's name but is not that member.
 const machineReplaced = "machine-replaced"
 
 // emptyMemberProblem returns the problem of an empty machine that has the name of an etcd member.

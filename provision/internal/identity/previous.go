@@ -12,14 +12,15 @@ import (
 	"github.com/droverctl/drover/provision/internal/kube"
 )
 
-// Former reports whether a kube-node's Node belongs to a previous machine, and not to the probed one.
-// remains means that the Node is deleted but its pods or address blocks are left. The new machine must be
-// empty, because no earlier state is reused.
+// Former is used when a worker's machine is replaced under the same name. It reports whether node still belongs
+// to the previous machine, rather than to the one that snap describes. remains means that the Node is deleted,
+// but its pods or Calico address blocks are left. Former returns a problem if the new machine has leftover
+// kubelet credentials, because no earlier state is reused.
 func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains bool) (bool, *diag.Problem) {
 	noted := HasNote(snap)
 	joined := hasKubeletCert(snap)
 	switch {
-	case noted: // it is the member
+	case noted: // the machine has a membership file, so it is the current member
 		return false, nil
 	case joined && (remains || NodeElsewhere(node, h.Address)):
 		return false, &diag.Problem{
@@ -28,7 +29,7 @@ func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains 
 			Detail:  "drover reuses no earlier state: the machine that replaces a node must be empty.",
 			Fix:     fmt.Sprintf("remove what is there, /var/lib/kubelet above all, and run `drover node replace %s` again", h.Name),
 		}
-	case joined: // it joined in an interrupted run, which has not written its note yet
+	case joined: // the machine joined, but the run was interrupted before writing the membership file
 		return false, nil
 	}
 	return PreviousNode(snap, node).UID != "" || remains, nil
@@ -80,7 +81,7 @@ func (j Joiner) Runs(at netip.Addr, s etcd.Status, node kube.NodeState) error {
 	if slices.ContainsFunc(s.Members, answers) {
 		return &RunsError{j.Name, j.formerAddress(), "its etcd answers"}
 	}
-	// At its own address, only the new machine can answer.
+	// If the address is unchanged, heartbeats can only come from the new machine.
 	if node.KubeletAlive && NodeElsewhere(node, at) {
 		return &RunsError{j.Name, node.Address, "its kubelet sends heartbeats"}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/puppetdb"
 )
 
-// Change describes how the import changes a row.
+// Change describes how an import from PuppetDB changes a row, which is one host block of the inventory.
 type Change struct {
 	Action   Action  `json:"action"`
 	Role     string  `json:"role"`
@@ -26,7 +26,7 @@ type Action string
 const (
 	Add    Action = "add"
 	Update Action = "update"
-	Drop   Action = "drop" // only because of a setting in the inventory
+	Drop   Action = "drop" // caused only by inventory settings, never by absence from PuppetDB
 )
 
 // Field is a changed attribute. Host keys are shown as fingerprints.
@@ -77,7 +77,7 @@ func fields(before, after inventory.Host) []Field {
 	return changed
 }
 
-// claim is the owner of a name or an address.
+// claim records which host or BIG-IP uses a name or an address, in order to detect duplicates.
 type claim struct {
 	title string
 	at    *diag.Range // set for a hand-written block

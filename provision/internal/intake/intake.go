@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/puppetdb"
 )
 
-// Inputs holds the data for an import.
+// Inputs holds the data for importing hosts from PuppetDB. A row is one host block of the inventory.
 type Inputs struct {
 	Settings inventory.PuppetDB
 	ByHand   *inventory.Cluster // the inventory without the imported rows

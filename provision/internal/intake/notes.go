@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/puppetdb"
 )
 
-// Note is a remark about a host for the operator.
+// Note is a message for the operator about a host in an import from PuppetDB, such as why it was skipped.
 type Note struct {
 	Kind     Kind   `json:"kind"`
 	Certname string `json:"certname"`
@@ -19,7 +19,7 @@ type Note struct {
 // Kind is what a note is about.
 type Kind string
 
-// The kinds.
+// The kinds of notes. Each comment describes the host; its row is its block in the inventory.
 const (
 	ByHand          Kind = "by-hand"           // its row is written by hand
 	Ignored         Kind = "ignored"           // listed in puppetdb.ignore
@@ -38,7 +38,7 @@ const (
 	CachedCatalog   Kind = "cached-catalog" // its agent fell back to a cached catalog
 )
 
-// kept ends the note about a node that is gone from PuppetDB.
+// kept is the last part of the message about a node that is gone from PuppetDB.
 const kept = "its row is kept; puppetdb { ignore } takes it away, after `drover node remove`"
 
 func (t *importer) note(kind Kind, certname, host, text string) {

@@ -9,8 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// Blocked lists the disruption budgets that would never allow an eviction from these nodes, because
-// they require all of their pods. Budgets that only wait for pods to become ready are not included.
+// Blocked returns a message for each PodDisruptionBudget that would block a drain of the nodes in gone forever,
+// because it requires all of its pods, and for each pod with several budgets. Budgets that block evictions only
+// until more pods are ready are not included.
 func (l Load) Blocked(gone ...string) []string {
 	moving := l.Evicted(gone...)
 	covers := map[string][]string{} // pod name → names of its budgets

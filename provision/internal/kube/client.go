@@ -42,7 +42,7 @@ type Config struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Timeout limits one request; 0 means 30 seconds.
 	Timeout time.Duration
-	// Permit is called before each write. nil permits all writes.
+	// Permit is called before each write, and may refuse the write or set its deadline. nil permits all writes.
 	Permit Permit
 	// Warn receives the API's warnings, such as deprecations. It may be nil.
 	Warn func(string)

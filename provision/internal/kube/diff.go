@@ -26,7 +26,7 @@ func strip(obj *unstructured.Unstructured) map[string]any {
 	for _, f := range []string{"managedFields", "resourceVersion", "generation", "deletionTimestamp"} {
 		unstructured.RemoveNestedField(o.Object, "metadata", f)
 	}
-	// An old copy of a DaemonSet's generation. Each dry run that changes something increments it.
+	// This legacy annotation mirrors a DaemonSet's generation, so any dry run with changes increments it.
 	unstructured.RemoveNestedField(o.Object, "metadata", "annotations", "deprecated.daemonset.template.generation")
 	if len(o.GetAnnotations()) == 0 {
 		unstructured.RemoveNestedField(o.Object, "metadata", "annotations")

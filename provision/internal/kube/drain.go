@@ -17,8 +17,8 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// Drain has the options of a drain. Their names are those of kubectl; its library is not used,
-// because it would double drover's memory.
+// Drain holds the options for draining a node, named after the flags of kubectl drain. kubectl's drain library
+// is not used, because it would double drover's memory use.
 type Drain struct {
 	Force           bool   // also pods without a controller, which are not recreated
 	DeleteEmptyDir  bool   // also pods with emptyDir volumes, whose data is lost

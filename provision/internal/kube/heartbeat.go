@@ -68,7 +68,7 @@ func (c *Client) LeaseVersions(ctx context.Context) (map[string]string, error) {
 	}
 }
 
-// readyIs reports whether a node has a Ready condition whose status satisfies so.
+// readyIs reports whether a node has a Ready condition whose status satisfies the given predicate.
 func readyIs(n *corev1.Node, so func(corev1.ConditionStatus) bool) bool {
 	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady && so(c.Status) })
 }

@@ -68,8 +68,8 @@ func (k *kinds) lookup(gvk schema.GroupVersionKind) (resource, bool) {
 	return r, ok
 }
 
-// changed is called after a CRD was applied. A new kind causes a refresh by itself; only the
-// preferred versions may be outdated.
+// changed clears the preferred versions after a CRD was applied. The rest of the cache can stay, because looking
+// up a new kind triggers a refresh anyway.
 func (k *kinds) changed() {
 	k.mu.Lock()
 	defer k.mu.Unlock()

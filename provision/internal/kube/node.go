@@ -21,8 +21,8 @@ type Node struct {
 	Arch   string            // "amd64"
 	Labels map[string]string // in addition to the host name, OS and architecture
 	Taints []corev1.Taint
-	// Unverified marks a new Node as not verified yet, and Aside excludes it from service addresses
-	// until then. Both only matter when the Node is created.
+	// Unverified marks a Node that has yet to pass drover's check with a test pod. Excluded keeps it from
+	// announcing Service addresses until then. Both only matter when the Node is created.
 	Unverified, Excluded bool `json:"-"`
 }
 

@@ -17,9 +17,9 @@ import (
 // pageSize limits one page of a list.
 const pageSize = 500
 
-// Owned lists the objects that drover created, of the given kinds or, without any, of all kinds.
-// They have drover's label, set by drover's field manager: a copy of the label in another manifest
-// does not count. A kind that is not served has no objects.
+// Owned lists the objects of the given kinds that drover created. With no kinds, it searches all kinds. An
+// object counts only if drover's field manager set its managed-by label, so a label copied into another manifest
+// is ignored. Kinds that the API does not serve are skipped.
 func (c *Client) Owned(ctx context.Context, of ...schema.GroupKind) ([]Ref, error) {
 	var found []schema.GroupVersionKind
 	for _, gk := range of {

@@ -8,10 +8,11 @@ import (
 	"net/http"
 )
 
-// Permit limits the time that a write may take, or refuses it.
+// Permit is called before a write to the API. It returns a context that limits the write's duration, or an error
+// to refuse the write. drover uses it to write only while it holds the cluster-wide lock.
 type Permit func(context.Context) (context.Context, context.CancelFunc, error)
 
-// permitted calls permit before each request that writes.
+// permitted is an http.RoundTripper that calls permit before each request, except reads and dry runs.
 type permitted struct {
 	http.RoundTripper
 	permit Permit
@@ -31,7 +32,7 @@ func (p permitted) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	defer resp.Body.Close()
-	// Responses to writes are small. They are read before the permit ends.
+	// Buffer the body now, because the deferred cancel would abort a later read. Responses to writes are small.
 	body, err := io.ReadAll(resp.Body)
 	if err != nil {
 		return nil, err

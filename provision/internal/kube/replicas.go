@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// ReadyReplicas holds how many pods of each controller were ready, for the controllers that have pods on
-// a node.
+// ReadyReplicas records, before a node is drained, how many ready pods each affected controller has.
+// ReplicasRestored compares against it to tell when the evicted pods have been replaced.
 type ReadyReplicas struct {
 	controllers map[types.UID]Key
 	ready       map[types.UID]int

@@ -33,8 +33,8 @@ func extendedOf(r corev1.ResourceList) (out map[string]int64) {
 	return out
 }
 
-// Asked returns the requests of all pods that would be recreated elsewhere, whether they are
-// scheduled or not.
+// Asked returns the total resource requests of all pods except DaemonSet and static pods. It includes pods that
+// are not scheduled yet.
 func (l Load) Asked() (moving Amount) {
 	for i := range l.Pods {
 		if p := &l.Pods[i]; evictable(p) {
@@ -44,7 +44,7 @@ func (l Load) Asked() (moving Amount) {
 	return moving
 }
 
-// AskedOn returns the same by node. Pods without a node are left out.
+// AskedOn is like Asked, but returns a total for each node. Unscheduled pods are left out.
 func (l Load) AskedOn() map[string]Amount {
 	on := map[string]Amount{}
 	for i := range l.Pods {

@@ -97,7 +97,7 @@ func (c *Client) podsOnUnreachable(ctx context.Context, namespace string, select
 			l.unschedulable++
 		}
 		if !slices.Contains(down, p.Spec.NodeName) || p.DeletionTimestamp != nil {
-			continue // it has been replaced and does not count
+			continue // the pod is on a reachable node, or is already being replaced
 		}
 		l.pods++
 		if slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {

@@ -63,8 +63,9 @@ func (l Load) Evicted(gone ...string) []corev1.Pod {
 	return out
 }
 
-// WithoutRoom lists the pods that may stay pending if these nodes are removed, each with the reason, those
-// that request the most CPU first. Package placement decides, so affinities between pods are ignored.
+// WithoutRoom simulates removing the nodes in gone, and lists the evicted pods that may stay Pending, each with
+// the reason. Pods with the largest CPU requests come first. The simulation (package placement) ignores
+// affinities between pods.
 func (l Load) WithoutRoom(gone ...string) []string {
 	// Pods without a controller are not recreated.
 	evicted := slices.DeleteFunc(l.Evicted(gone...), func(p corev1.Pod) bool { return metav1.GetControllerOf(&p) == nil })

@@ -15,11 +15,11 @@ import (
 type UnreadyPod struct {
 	Namespace, Name, Node string
 	Why                   string
-	Container             string // the container that is the reason, if it ever ran: its log tells more
+	Container             string // the failing container, if it ever ran and so has a log
 }
 
-// UnreadyPods lists the pods of Deployments and DaemonSets that are not ready. If node is not empty,
-// only the pods on that node.
+// UnreadyPods lists the unready pods of the Deployments and DaemonSets in keys. If node is not empty, only the
+// pods on that node are listed.
 func (c *Client) UnreadyPods(ctx context.Context, node string, keys ...Key) ([]UnreadyPod, error) {
 	pods, err := c.listUnready(ctx, node, keys...)
 	var out []UnreadyPod
@@ -86,8 +86,8 @@ const (
 	maxLine = 400
 )
 
-// Evidence describes a pod that is not ready: its state, its latest events, oldest first, and the
-// end of the log of the container that is the reason.
+// Evidence returns diagnostics for an unready pod: its state, its latest events (oldest first), and the end of
+// the failing container's log.
 func (c *Client) Evidence(ctx context.Context, namespace, name string) ([]string, error) {
 	pod, err := c.typed.CoreV1().Pods(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {

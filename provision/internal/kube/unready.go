@@ -14,19 +14,20 @@ import (
 )
 
 const (
-	// maxUnready is how many pods that block a rollout are named.
+	// maxUnready is the maximum number of pods listed in the message about an unfinished rollout.
 	maxUnready = 3
-	// slow is how long a pod may be unready before it is named, if it can still become ready by itself.
+	// slow is how long a pod that is starting normally may be unready before the message lists it.
 	slow = 15 * time.Second
 	// probeAgain is how often the events of a pod are read. They have no index, so the API reads the
 	// events of the whole namespace each time.
 	probeAgain = 5 * time.Second
 )
 
-// unready describes the pods that block a rollout, with their nodes and reasons: stuck pods, and slow
-// ones if few are left. While many pods are starting, they are not named.
+// unready describes the pods that block the rollout of k, with their nodes and reasons. Stuck pods, such as
+// those whose image cannot be pulled, always qualify. Pods that are merely slow qualify only if at most
+// maxUnready pods are unready. Pods on the unreachable nodes in away are ignored.
 func (c *Client) unready(ctx context.Context, k Key, away []string) string {
-	pods, _ := c.listUnready(ctx, "", k) // an error is ignored: the caller asked for the rollout
+	pods, _ := c.listUnready(ctx, "", k) // best effort: the pods only add detail to a message
 	pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return slices.Contains(away, p.Spec.NodeName) })
 	few := len(pods) <= maxUnready
 	pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !stuck(&p) && (!few || time.Since(unreadySince(&p)) < slow) })
@@ -56,7 +57,7 @@ func (c *Client) describe(ctx context.Context, p *corev1.Pod) string {
 	return text
 }
 
-// unreadySince returns since when a pod has not been ready.
+// unreadySince returns the time at which a pod became unready.
 func unreadySince(p *corev1.Pod) time.Time {
 	for _, c := range p.Status.Conditions {
 		if c.Type == corev1.PodReady && !c.LastTransitionTime.IsZero() {

@@ -9,7 +9,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// BusyError means that another run holds the lock.
+// BusyError means that another drover run holds the fleet lock, which lets only one run at a time change a
+// cluster. Entry is that run's claim: the lock file that it wrote on a master.
 type BusyError struct {
 	Entry
 	Master string // the master that reported the claim

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Lease represents the held lock. Its context is canceled when the lock is lost.
+// Lease is a run's time-limited hold on the cluster-wide lock. It is backed by claims, which are lock files on a
+// majority of the masters that expire unless renewed. Its context is canceled when the lock is lost.
 type Lease struct {
 	Epoch uint64 // the fencing token; 0 for an Unfenced lease
 	Claim Claim

@@ -9,7 +9,8 @@ import (
 	"syscall"
 )
 
-// NewClaim returns a claim that identifies this process, its user and its machine.
+// NewClaim returns the record that identifies this process, its user and its machine as the lock's owner. run is
+// the ID of the drover run, and reason is its command.
 func NewClaim(run, reason string) Claim {
 	name, machine := "unknown", "unknown"
 	if u, err := user.Current(); err == nil {

@@ -12,7 +12,9 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// Dir is where a master stores claims. Their names end in .drover, so the host probe returns their content.
+// Dir is where a master stores claims. A claim is a lock file, named after its epoch: a number that increases
+// with each holder of the lock. The names end in .drover, because drover's scan of a host returns the content of
+// such files.
 const Dir = "/var/lib/drover/lock"
 
 // EpochDir is where a host stores the highest epoch that has changed it, as the name of an empty file.

@@ -29,7 +29,8 @@ const writeBudget = 30 * time.Second
 // Pings is how many packets each peer is sent.
 const Pings = 20
 
-// Scope selects the measurements. CPU steal is always measured.
+// Scope selects the measurements. Live allows the disk test even while etcd runs, and Peers lists the addresses
+// to ping. CPU steal is always measured.
 type Scope struct {
 	Writes int // number of test writes to etcd's disk
 	Live   bool

@@ -12,7 +12,8 @@ import (
 // Dir is drover's state directory on a host.
 const Dir = "/var/lib/drover"
 
-// Path is the membership file. Its name ends in .drover, so the host probe returns its content.
+// Path is the membership file, which records the cluster that a host belongs to. Its name ends in .drover,
+// because drover's scan of a host returns the content of such files.
 const Path = Dir + "/cluster.drover"
 
 // Note is the content of a membership file. Fields that older versions did not write are empty.
@@ -34,7 +35,7 @@ type Setting struct {
 	Name  string
 	Value string
 	At    diag.Range
-	// Why says why drover cannot change it, and Instead what to do.
+	// Why explains why drover cannot change the setting. Instead suggests an alternative to the operator.
 	Why, Instead string
 }
 

@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// Find returns the path of a component's binary in the lab's cache, or an error if there is none.
-// Tests are then skipped.
+// Find returns the path of the binary name in the cache of drover-lab, the tool that builds test clusters. set
+// is the component that contains the binary, such as "etcd" or "kubernetes". If the binary is not cached, Find
+// returns an error, and the caller should skip its tests.
 func Find(set, name string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -48,7 +49,7 @@ func executable(path string) bool {
 	return err == nil && string(magic) == "\x7fELF"
 }
 
-// Process is a running component. It stops when this process ends.
+// Process is a child process, such as etcd. It is killed when the test process exits.
 type Process struct {
 	cmd  *exec.Cmd
 	log  string

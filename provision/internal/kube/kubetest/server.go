@@ -33,7 +33,8 @@ func Find() (etcd, apiserver string, err error) {
 	return etcd, apiserver, err
 }
 
-// Start starts both programs in dir. Call Stop in any case.
+// Start starts etcd and kube-apiserver with their files in dir. If the returned Server is not nil, the caller
+// must call Stop, even after an error.
 func Start(dir, etcd, apiserver string) (*Server, error) {
 	ca, err := etcdtest.NewCA("test")
 	if err != nil {
