@@ -5,91 +5,18 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/artifact"
-	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/ospackage"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/puppet"
-	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/internal/versions"
 	"github.com/droverctl/drover/provision/plan"
 )
-
-// Inputs holds the data from which Build computes a cluster's resources: its files, units and API objects.
-type Inputs struct {
-	Cluster *inventory.Cluster
-	Lock    artifact.Lock
-	// Bundle holds the cluster's CAs and shared keys. It may be empty while the resources are built: it is only
-	// read when they are observed or applied.
-	Bundle *trust.Bundle
-	// CalicoManifest is the release manifest of Calico.
-	CalicoManifest []byte
-	// NewCluster reports whether drover creates a new etcd cluster on the masters of the inventory.
-	// It is only called when resources are applied, because it may not be known before.
-	NewCluster func() bool
-	Kept       Kept
-	Joins
-	// Away reports whether a host cannot be reached. Such a host has no resources of its own.
-	Away func(name string) bool
-	Now  func() time.Time
-	// Only reports whether a host is part of this run. nil means that all hosts are.
-	Only func(name string) bool
-	Removals
-	Releases
-	// Machine returns a host's CPU cores and memory in bytes, or 0 if they are unknown. It is nil
-	// until the hosts have been probed, when only the paths to probe are needed.
-	Machine func(name string) (cores int, memory int64)
-	// Run returns the ID of the current run, which is written to hosts. It may be nil, and returns
-	// "" until the run has an ID.
-	Run func() string
-	// Rendered caches rendered files. It may be nil.
-	Rendered *Renderings
-}
-
-// Releases controls which program versions a host gets, and how its installed files are checked.
-type Releases struct {
-	// Verify means that the digests of all installed files are checked.
-	Verify bool
-	// Installed returns the version of a program that a member of the cluster has, and the digest of its release.
-	// Both are empty if it has none. It is nil until the hosts have been probed.
-	Installed func(host, program string) (version, digest string)
-	// Interrupted reports whether an upgrade of a host was interrupted: then its units can go back to their former
-	// versions. It is nil until the hosts have been probed.
-	Interrupted func(host string) bool
-	// Upgrade means that all hosts get the cluster's versions. Otherwise each host keeps its own.
-	Upgrade bool
-}
-
-// Removals holds the IDs of the steps of a host removal that other resources must wait for.
-type Removals struct {
-	// Drained lists the steps that must finish before a host is deleted from a BIG-IP's BGP neighbors. Gone
-	// lists those that must finish before the BIG-IP's sessions are checked.
-	Drained, Gone []plan.ID
-	// Leaving names the masters that are being removed; Cluster does not contain them. The Emptied steps delete
-	// their pods, and must finish before these masters are dropped from any configuration.
-	Leaving []string
-	Emptied []plan.ID
-}
-
-// Joins are the machines that join the cluster, and what must be removed first.
-type Joins struct {
-	// Joining are the masters that join an existing etcd cluster, in order.
-	Joining []identity.Joiner
-	// StaleLearners are learners that never started and never will. They are removed before a master
-	// joins.
-	StaleLearners []etcd.Member
-	// Former are the Nodes of previous machines, by the name that a new machine takes over.
-	Former map[string]removal.Former
-}
 
 // builder collects the resources.
 type builder struct {

@@ -1,0 +1,61 @@
+package resource
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/wait"
+)
+
+// service queries systemd for the state of a unit.
+type service struct{ name string }
+
+// active returns nil if systemd reports the unit as active.
+func (s service) active(ctx context.Context, h host.Reader) error {
+	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"systemctl", "is-active", s.name}})
+	if err != nil {
+		return err
+	}
+	switch state := strings.TrimSpace(string(res.Stdout)); state {
+	case "active":
+		return nil
+	case "failed":
+		return wait.Permanent(fmt.Errorf("%s failed", s.name))
+	default:
+		return fmt.Errorf("%s is %s", s.name, state)
+	}
+}
+
+// maxRestarts is how many restarts by systemd are tolerated.
+const maxRestarts = 3
+
+// checkUptime returns nil if the unit has run long enough without a restart.
+func (s service) checkUptime(ctx context.Context, h host.Reader, least time.Duration) error {
+	age, err := s.uptime(ctx, h)
+	if err == nil && age < least {
+		err = fmt.Errorf("%s has been running for only %s", s.name, age.Round(100*time.Millisecond))
+	}
+	return err
+}
+
+// uptime returns how long the unit's main process has been running. Too many restarts are a permanent
+// error.
+func (s service) uptime(ctx context.Context, h host.Reader) (time.Duration, error) {
+	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-c", `: drover-lasts
+systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; cat /proc/uptime`, "drover-lasts", s.name}})
+	if err != nil {
+		return 0, err
+	}
+	var restarts, started int64
+	var uptime float64
+	if _, err := fmt.Sscanf(strings.Join(strings.Fields(string(res.Stdout)), " "), "NRestarts=%d ExecMainStartTimestampMonotonic=%d %g", &restarts, &started, &uptime); err != nil {
+		return 0, fmt.Errorf("cannot determine since when %s has been running: %w: %s", s.name, err, res.Stdout)
+	}
+	if restarts >= maxRestarts {
+		return 0, wait.Permanent(fmt.Errorf("%s keeps crashing: it was started %d times", s.name, restarts+1))
+	}
+	return time.Duration(uptime*float64(time.Second)) - time.Duration(started)*time.Microsecond, nil
+}
