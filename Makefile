@@ -29,7 +29,7 @@ tools: # what the tests need of this machine, where it can be installed
 	@.ci/tools
 
 lint: ## gofmt, go vet, staticcheck
-	@unformatted=$$(gofmt -l cmd examples internal inventory manifests provision); [ -z "$$unformatted" ] || { echo "gofmt would change:"; echo "$$unformatted"; exit 1; }
+	@unformatted=$$(gofmt -l cmd examples inventory manifests provision); [ -z "$$unformatted" ] || { echo "gofmt would change:"; echo "$$unformatted"; exit 1; }
 	$(PLAIN) $(GO) vet ./...
 	$(PLAIN) $(GO) tool staticcheck ./...
 

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/internal/goldentest"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/manifests/goldentest"
 )
 
 var update = flag.Bool("update", false, "write what the tests got as what they want")

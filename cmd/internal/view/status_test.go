@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/internal/goldentest"
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests/goldentest"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/status"
 )

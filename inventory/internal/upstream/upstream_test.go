@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/internal/goldentest"
+	"github.com/droverctl/drover/manifests/goldentest"
 )
 
 var update = flag.Bool("update", false, "write the flags that the programs have")

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/internal/goldentest"
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests/goldentest"
 	"github.com/droverctl/drover/provision/internal/calico/calicotest"
 )
 

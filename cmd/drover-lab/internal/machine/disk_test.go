@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
-	"github.com/droverctl/drover/internal/goldentest"
+	"github.com/droverctl/drover/manifests/goldentest"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/droverctl/drover/internal/goldentest"
+	"github.com/droverctl/drover/manifests/goldentest"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
