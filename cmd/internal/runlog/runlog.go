@@ -143,13 +143,13 @@ func (l *Log) End(code int) {
 		TookMS   int64 `json:"took_ms"`
 	}{report.NewLine(now, "end"), code, now.Sub(l.start).Milliseconds()}))
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.file == nil {
+	file := l.file
+	l.file = nil
+	l.mu.Unlock() // before OnError, which may log a warning
+	if file == nil {
 		return
 	}
-	err := l.file.Close()
-	l.file = nil
-	if err != nil {
+	if err := file.Close(); err != nil {
 		l.o.OnError(fmt.Errorf("%s is not complete: %w", l.path, err))
 	}
 }
