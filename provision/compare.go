@@ -11,6 +11,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/plan"
@@ -18,8 +19,8 @@ import (
 
 // compare returns the changes that lead from the observed to the wanted state, and warnings about resources that
 // could not be observed.
-func compare(ctx context.Context, found assess.Result, wanted resource.Set) (_ plan.Plan, unseen []string, _ error) {
-	have, unseen, err := states(ctx, found, wanted)
+func compare(ctx context.Context, source observed.Source, found assess.Result, wanted resource.Set) (_ plan.Plan, unseen []string, _ error) {
+	have, unseen, err := states(ctx, source, found, wanted)
 	if err != nil {
 		return plan.Plan{}, nil, err
 	}
@@ -34,8 +35,12 @@ const observers = 64
 
 // states returns the current state of each resource. An API object that cannot be read, for example because of a dead
 // webhook, is only a warning. Any other error is fatal.
-func states(ctx context.Context, found assess.Result, wanted resource.Set) (map[plan.ID]plan.State, []string, error) {
-	seen := resource.Observation{Hosts: found.State.Probes, Cluster: found.State.API.Snapshot}
+func states(ctx context.Context, source observed.Source, found assess.Result, wanted resource.Set) (map[plan.ID]plan.State, []string, error) {
+	probes, err := source.Extend(ctx, found.State.Probes, wanted)
+	if err != nil {
+		return nil, nil, err
+	}
+	seen := resource.Observation{Hosts: probes, Cluster: found.State.API.Snapshot}
 	if seen.Cluster == nil && found.State.Access != nil {
 		seen.Cluster = found.State.Access.Snapshot()
 	}

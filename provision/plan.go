@@ -55,7 +55,7 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error)
 		return nil, err
 	}
 	found.Unreachable = leftOut(found, proposal)
-	changes, unseen, err := compare(ctx, found, proposal.Wanted)
+	changes, unseen, err := compare(ctx, c.source(found.Cluster), found, proposal.Wanted)
 	if err == nil && !c.options.noDetails {
 		details.Add(ctx, &changes, found.Cluster, proposal.Wanted.Resources, c.reader)
 	}
@@ -79,7 +79,7 @@ func (c *Client) Inspect(ctx context.Context) (*status.Observation, error) {
 	return &status.Observation{
 		Result: found, Source: c.source(found.Cluster), Wanted: proposal.Wanted,
 		Compare: func(ctx context.Context) (plan.Plan, error) {
-			changes, _, err := compare(ctx, found, proposal.Wanted)
+			changes, _, err := compare(ctx, c.source(found.Cluster), found, proposal.Wanted)
 			return changes, err
 		},
 	}, nil

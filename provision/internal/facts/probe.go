@@ -30,6 +30,15 @@ type Scope struct {
 // And returns the union of both scopes.
 func (s Scope) And(o Scope) Scope { return Union(s, o) }
 
+// Covers reports whether s lists everything that o lists.
+func (s Scope) Covers(o Scope) bool {
+	has := func(all, some []string) bool {
+		return !slices.ContainsFunc(some, func(one string) bool { return !slices.Contains(all, one) })
+	}
+	return (s.BIRD || !o.BIRD) && has(s.Paths, o.Paths) && has(s.Trees, o.Trees) && has(s.Digested, o.Digested) &&
+		has(s.Units, o.Units) && has(s.Sysctls, o.Sysctls) && has(s.Commands, o.Commands)
+}
+
 // Union returns the union of scopes, without duplicates.
 func Union(scopes ...Scope) Scope {
 	var all Scope
@@ -119,7 +128,7 @@ func probe(ctx context.Context, h host.Reader, s script, digests bool, shared *i
 	if err != nil {
 		return Snapshot{}, nil, fmt.Errorf("%s: probe the host: %w", h.Name(), err)
 	}
-	snap.Host = h.Name()
+	snap.Host, snap.Scope = h.Name(), s.scope
 	return snap, []byte(out.Before), nil
 }
 
@@ -134,6 +143,7 @@ func (s Scope) Script() string {
 type script struct {
 	text     string
 	sections []string
+	scope    *Scope
 }
 
 // script builds the probe script. If before is not empty, it runs first, in a subshell.
@@ -178,7 +188,7 @@ func (s Scope) script(before string) script {
 		section("bird", askBIRD+`bird 2>&1 || echo "exit code $?"`)
 	}
 	fmt.Fprintf(&b, "echo '%send'\nexit 0\n", marker)
-	return script{b.String(), sections}
+	return script{b.String(), sections, &s}
 }
 
 // The files of which a probe reads the first line.

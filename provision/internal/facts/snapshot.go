@@ -7,6 +7,8 @@ type Snapshot struct {
 	Host      string
 	Hostname  string
 	MachineID string
+	// Scope is what the probe read. It is nil for a BIG-IP, and for output that was parsed by Read.
+	Scope *Scope
 	// CPUs is the number of processors and Memory is in bytes. They are 0 if unknown.
 	CPUs   int
 	Memory int64

@@ -6,12 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
-	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/ssh"
 	"github.com/droverctl/drover/provision/internal/trust"
 )
 
@@ -32,16 +29,7 @@ func TestReadKeys(t *testing.T) {
 		return host.Result{Stdout: out.Bytes()}
 	})
 	machine.HandleScript("# drover trust", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 127} })
-	server := hosttest.Serve(t, machine, hosttest.Config{})
-	m := inventory.Host{Name: "m", SSH: inventory.SSH{
-		Address: server.Address, Port: server.Port, User: "root", IdentityFile: server.KeyFile, KnownHosts: server.KnownHosts,
-	}}
-	cluster := &inventory.Cluster{Name: "one", KubeMasters: []inventory.Host{m}}
-	f := fleet.New(cluster, fleet.Options{SSH: ssh.Options{ConfigFiles: []string{}}})
-	defer f.Close()
-	if _, err := f.Connect(t.Context(), m); err != nil {
-		t.Fatal(err)
-	}
+	source := connected(t, "m", machine)
 	for _, test := range []struct {
 		verdict identity.Result
 		uid     string
@@ -54,7 +42,7 @@ func TestReadKeys(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := collector{Source: Source{Cluster: cluster, Fleet: f, Now: time.Now}, want: Request{Keys: made}, State: &State{Result: test.verdict}}
+		c := collector{Source: source, want: Request{Keys: made}, State: &State{Result: test.verdict}}
 		if err := c.readKeys(t.Context()); err != nil {
 			t.Fatal(err)
 		}
