@@ -81,9 +81,9 @@ func (f *Fleet) ConnectAll(
 	timeouts := f.newTimeouts()
 	defer timeouts.end()
 	slots := make(chan struct{}, f.opts.Parallel)
-	var inProgress window
+	var inProgress *window
 	if f.opts.ReadOnly {
-		inProgress = make(window, windowSize)
+		inProgress = newWindow()
 	}
 	connect := func(h inventory.Host) error {
 		if len(hosts) > maxBurst {

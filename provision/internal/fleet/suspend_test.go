@@ -39,18 +39,19 @@ func TestSuspend(t *testing.T) {
 
 func TestWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, start := make(window, 1), time.Now()
+		start := time.Now()
+		w := &window{make(chan struct{}, 1), func() bool { return time.Since(start) < time.Second }}
 		w.enter()()
-		slow := w.enter()
+		defer w.enter()()
 		if waited := time.Since(start); waited != 0 {
 			t.Errorf("waited %s for a free slot", waited)
 		}
-		defer w.enter()()
-		if waited := time.Since(start); waited != slowHost {
-			t.Errorf("waited %s for a slow host, want %s", waited, slowHost)
+		w.enter()()
+		if waited := time.Since(start); waited != time.Second {
+			t.Errorf("waited %s; the processors were busy for 1s", waited)
 		}
-		if slow(); len(w) != 1 {
-			t.Error("the slow host freed the slot of the next one")
+		if len(w.slots) != 1 {
+			t.Error("a host without a slot freed that of another")
 		}
 	})
 }

@@ -1,32 +1,46 @@
 package fleet
 
 import (
-	"sync"
+	"runtime/metrics"
 	"time"
 )
 
 const (
-	// windowSize is how many responsive hosts a read-only command, such as plan, connects to and reads at once.
-	// This is enough to keep two CPUs busy; a larger window would only use more memory for buffers.
-	windowSize = 128
-	// slowHost is the time after which a host no longer counts towards windowSize, so that distant or dead
-	// hosts do not delay the others.
-	slowHost = 500 * time.Millisecond
+	// windowSize is how many hosts a read-only run always works on at once.
+	windowSize = 96
+	// idlePace is how often a further host is started while no goroutine waits for a processor. It is about
+	// the processor time that one host takes.
+	idlePace = 2 * time.Millisecond
 )
 
-// window is a semaphore that limits how many hosts are processed at once. A nil window has no limit.
-type window chan struct{}
+// window limits how many hosts are in progress while the processors are busy: more hosts would only queue
+// up, each with its buffers. It does not hold back a run that waits for distant or dead hosts. A nil window
+// has no limit.
+type window struct {
+	slots chan struct{}
+	busy  func() bool
+}
 
-// enter blocks until it gets a slot. The slot is freed when leave is called, or after slowHost at the latest.
-func (w window) enter() (leave func()) {
-	if w == nil {
-		return func() {}
+func newWindow() *window { return &window{make(chan struct{}, windowSize), processorsBusy} }
+
+// enter waits for a free slot or an idle processor. The caller calls leave when the host is done.
+func (w *window) enter() (leave func()) {
+	for w != nil {
+		select {
+		case w.slots <- struct{}{}:
+			return func() { <-w.slots }
+		case <-time.After(idlePace):
+		}
+		if !w.busy() {
+			break
+		}
 	}
-	w <- struct{}{}
-	free := sync.OnceFunc(func() { <-w })
-	slow := time.AfterFunc(slowHost, free)
-	return func() {
-		slow.Stop()
-		free()
-	}
+	return func() {}
+}
+
+// processorsBusy reports whether a goroutine of this process is waiting for a processor.
+func processorsBusy() bool {
+	runnable := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
+	metrics.Read(runnable)
+	return runnable[0].Value.Kind() == metrics.KindUint64 && runnable[0].Value.Uint64() > 0
 }
