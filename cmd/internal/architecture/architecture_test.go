@@ -27,7 +27,6 @@ var exceptions = []exception{
 	{"size", "provision/internal/kube.Client", "an API client: one method for each request, and they share only connections and caches"},
 	{"size", "provision/internal/desired.builder", "one method for each resource of a cluster; they share only the inputs and the list being built"},
 	{"size", "cmd/internal/view.View", "one method for each kind of output; it holds only the streams and their settings"},
-	{"words", "provision/internal/ssh/write.go", "one shell comment in a script that is sent to hosts: reword it with the next change of that script"},
 }
 
 // problems returns the violations that no exception covers, and the faults of the exceptions.

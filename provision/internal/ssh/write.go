@@ -28,7 +28,7 @@ while [ "$n" -lt "$count" ]; do
 	dir=${dst%/*}; dir=${dir:-/}
 	[ -d "$dir" ] || (umask 022; mkdir -p -- "$dir")
 	tmp=$dir/.drover.${dst##*/}
-	set +f # what a host left that lost power; whoever still writes there cannot rename it then
+	set +f # remove temporary files left by a power loss; an earlier writer then fails to rename its own
 	for old in "$tmp".??????????; do [ ! -e "$old" ] || rm -f -- "$old"; done
 	set -f
 	tmp=$tmp.$suffix
