@@ -93,7 +93,7 @@ func TestJudge(t *testing.T) {
 			s.Hosts[0].Certificates[0].Why = "absent"
 		}, []string{"n: it has no component of the cluster: `drover apply` installs them"}},
 		"another machine": {func(s *Status) {
-			s.Refusals = []Refusal{{"n", "n is another machine\nfix: replace it"}}
+			s.Refusals = []Refusal{{Host: "n", Text: "n is another machine\nfix: replace it"}}
 			s.Hosts[0].Components = []Component{{Name: "runc"}, {Name: "drover-haproxy", Unit: "drover-haproxy.service", State: "absent"}}
 			s.Hosts[0].Certificates[0].Why = "absent"
 		}, []string{"n is another machine\nfix: replace it"}},

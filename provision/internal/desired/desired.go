@@ -48,14 +48,14 @@ func newBuilder(in Inputs) *builder {
 
 // Build returns all resources of the cluster.
 func Build(in Inputs) ([]resource.Resource, error) {
-	set, err := build(in)
+	set, err := buildSet(in)
 	return set.Resources, err
 }
 
 // itemsPerHost is about how many resources a kube-node adds, with those in the API.
 const itemsPerHost = 34
 
-func build(in Inputs) (resource.Set, error) {
+func buildSet(in Inputs) (resource.Set, error) {
 	b := newBuilder(in)
 	if err := b.calico(); err != nil {
 		return resource.Set{}, err

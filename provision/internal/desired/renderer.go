@@ -19,7 +19,7 @@ func (r Renderer) All() (resource.Set, error) {
 	if r.Before != nil {
 		return *r.Before, nil
 	}
-	set, err := build(r.Inputs)
+	set, err := buildSet(r.Inputs)
 	if err != nil {
 		return resource.Set{}, fmt.Errorf("what the inventory asks for: %w", err)
 	}
