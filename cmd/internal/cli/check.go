@@ -55,6 +55,7 @@ func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.C
 			return provision.CheckReport{}, err
 		}
 	}
+	tuneGC(cluster, true)
 	o := a.runOptions(nil)
 	o.Warn = nil // a cluster in sync prints nothing
 	return provision.Check(c.Context(), cluster, o)

@@ -104,9 +104,14 @@ func (a *app) probeProgress(c *inventory.Cluster, hosts []inventory.Host) *view.
 	return a.view.Hosts("looked at", names)
 }
 
-// tuneGC makes garbage collection less frequent for large fleets.
-func tuneGC(cluster *inventory.Cluster) {
-	if n := len(cluster.Hosts()); n > large {
+// tuneGC sets how often garbage is collected for large fleets. Read-only runs, which Puppet starts all day, close
+// their connections early and save memory. The others save time.
+func tuneGC(cluster *inventory.Cluster, readOnly bool) {
+	switch n := len(cluster.Hosts()); {
+	case n <= large:
+	case readOnly:
+		debug.SetGCPercent(75)
+	default:
 		debug.SetGCPercent(700)
 		debug.SetMemoryLimit(int64(n) << 19)
 	}

@@ -42,7 +42,7 @@ func inspect(ctx context.Context, a *app, show func(*status.Observation) (health
 		return err
 	}
 	progress := a.probeProgress(cluster, cluster.Hosts())
-	tuneGC(cluster)
+	tuneGC(cluster, false)
 	client := provision.NewClient(cluster, a.runOptions(progress))
 	defer client.Close()
 	o, err := client.Inspect(ctx)
