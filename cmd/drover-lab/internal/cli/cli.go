@@ -75,7 +75,7 @@ func report(ctx context.Context, err error, w io.Writer) int {
 	case ctx.Err() != nil:
 		fmt.Fprintln(w, "drover-lab: interrupted: `drover-lab up` goes on from here, `drover-lab down` removes what there is")
 		return exitInterrupt
-	case errors.As(err, &usage):
+	case errors.As(err, &usage), errors.Is(err, components.ErrUnknownSet):
 		return exitUsage
 	case errors.As(err, &busy):
 		return exitBusy

@@ -111,7 +111,7 @@ func (b builder) choose(all []planned) ([]planned, error) {
 	var unknown []error
 	for _, name := range b.options.Only { // in the order they were asked for
 		if wanted[name] {
-			unknown = append(unknown, fmt.Errorf("there is no component set %q: there are %s", name, strings.Join(b.names(), ", ")))
+			unknown = append(unknown, fmt.Errorf("%w %q: there are %s", ErrUnknownSet, name, strings.Join(b.names(), ", ")))
 		}
 	}
 	var sets []planned
@@ -255,3 +255,6 @@ func (b builder) throttledProgress(p planned, start time.Time) func(string) {
 		b.emit(Event{Kind: Progressed, Set: p.recipe.name, Version: p.recipe.version, Line: line, Elapsed: now.Sub(start)})
 	}
 }
+
+// ErrUnknownSet is wrapped by Build and List when they are given a name that no set has.
+var ErrUnknownSet = errors.New("there is no component set")
