@@ -196,7 +196,7 @@ func TestNobodyReads(t *testing.T) {
 		if !slices.ContainsFunc(notes, func(n string) bool { return strings.HasPrefix(n, "done: ") }) {
 			t.Errorf("early %v: the log does not have how it ended: %q", early, notes)
 		}
-		if plan := slices.ContainsFunc(notes, func(n string) bool { return strings.HasPrefix(n, "kube-master-1\n") }); plan != early {
+		if plan := slices.ContainsFunc(notes, func(n string) bool { return slices.Contains(strings.Split(n, "\n"), "kube-master-1") }); plan != early {
 			t.Errorf("early %v: the log has the plan: %v", early, plan)
 		}
 		goesOn(t, f)
