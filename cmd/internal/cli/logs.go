@@ -3,8 +3,6 @@ package cli
 import (
 	"os"
 	"os/user"
-	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"time"
 
@@ -12,10 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/droverctl/drover/cmd/internal/runlog"
-	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
-	"github.com/droverctl/drover/provision/report"
 )
 
 // keepLog opens the log file that records this invocation. A failure is only a warning.
@@ -46,7 +41,7 @@ func (a *app) keepLog() {
 	}
 }
 
-// flagsGiven returns the flags of the command line as NAME=VALUE. It omits the values of variables,
+// flagsGiven returns the flags of the command line as NAME=VALUE. It omits the values given with --var,
 // which may be passwords.
 func flagsGiven(c *cobra.Command) []string {
 	var out []string
@@ -65,62 +60,6 @@ func flagsGiven(c *cobra.Command) []string {
 	})
 	return out
 }
-
-// runOptions returns the options for a command that contacts hosts. p shows the progress of
-// probing; it may be nil.
-func (a *app) runOptions(p *view.Progress) provision.Options {
-	o := provision.Options{Grace: a.deadline.grace, Cache: cacheDir()}
-	o.Command, o.SudoPassword = a.log.Command, a.sudoPassword
-	o.Warn = func(text string) { a.view.Warn("%s", text) }
-	if p != nil {
-		o.Sink = p
-		o.Warn = func(text string) {
-			p.Event(report.Event{Time: time.Now(), Kind: report.Warning, Text: text})
-		}
-	}
-	if !a.nonInteractive && a.terminal.Present() {
-		o.SSH.Passphrase = a.passphrases(p)
-	}
-	return o
-}
-
-// cacheDir returns drover's cache directory, or "" if the user has none.
-func cacheDir() string {
-	dir, err := os.UserCacheDir()
-	if err != nil {
-		return ""
-	}
-	return filepath.Join(dir, "drover")
-}
-
-// probeProgress starts the progress display for probing hosts.
-func (a *app) probeProgress(c *inventory.Cluster, hosts []inventory.Host) *view.Progress {
-	var names []string
-	for _, h := range hosts {
-		if _, host := c.Host(h.Name); host { // else it is a BIG-IP
-			names = append(names, h.Name)
-		}
-	}
-	return a.view.Hosts("looked at", names)
-}
-
-// tuneGC sets how often garbage is collected for large fleets. Read-only runs, which Puppet starts all day, close
-// their connections early and save memory. The others save time.
-func tuneGC(cluster *inventory.Cluster, readOnly bool) {
-	switch n := len(cluster.Hosts()); {
-	case n <= large:
-	case readOnly:
-		debug.SetGCPercent(75)
-	default:
-		debug.SetGCPercent(700)
-		debug.SetMemoryLimit(int64(n) << 19)
-	}
-}
-
-// large is the number of hosts above which tuneGC applies. Probe results stay live until the end,
-// and scanning them repeatedly took a fifth of a plan's CPU time. The memory limit of 512 KiB per
-// host is more than a plan needs.
-const large = 256
 
 // helpLogs returns the help topic `drover help logs`.
 func helpLogs() *cobra.Command {

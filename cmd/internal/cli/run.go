@@ -20,8 +20,10 @@ import (
 
 // runFlags configure how a command asks for approval, locks and reports.
 type runFlags struct {
-	yes, detailed, verify bool
-	lock                  lockFlags
+	yes      bool // --auto-approve
+	detailed bool // --detailed-exitcode
+	verify   bool // --verify: compare installed files by their digests
+	lock     lockFlags
 	// readOnly is set by plan, which stops before the approval.
 	readOnly bool
 	// saved is a plan file that approves its changes, so that no confirmation is needed. It may be nil.
@@ -30,9 +32,9 @@ type runFlags struct {
 	onlyShown bool
 	// asks is the confirmation prompt. The zero value selects the prompt of `drover apply`.
 	asks question
-	// done is the verb in a refusal, as in "not removed". The default is "applied".
+	// done completes the message that the command did not proceed: "not removed". The default is "applied".
 	done string
-	// leftOut says what happens to an unreachable host. The default is "is left out".
+	// leftOut is the phrase that is printed about an unreachable host. The default is "is left out".
 	leftOut string
 	// shows is the command that prints the full plan.
 	shows string
@@ -40,9 +42,12 @@ type runFlags struct {
 	overview func(plan.Plan) error
 }
 
-// question is a prompt that the operator confirms by typing the cluster's name. The field not begins the error
-// message after any other answer, and flag names the flag that skips the prompt.
-type question struct{ text, not, flag string }
+// question is a prompt that the operator confirms by typing the cluster's name.
+type question struct {
+	text string
+	not  string // prefix of the error after a wrong answer, such as "not applied"
+	flag string // the flag that skips the prompt
+}
 
 func (f *runFlags) add(c *cobra.Command) {
 	c.Flags().BoolVar(&f.yes, "auto-approve", false, "do not ask")

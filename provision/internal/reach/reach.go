@@ -19,12 +19,13 @@ import (
 	"github.com/droverctl/drover/provision/internal/preflight"
 )
 
-// Host opens TCP connections that originate on a remote host.
+// Host opens TCP connections that originate on a remote host, through its sshd's TCP forwarding.
 type Host interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Listen starts a temporary listener on the named host; see listener.Start.
+// Listen makes the named host listen on the addresses until stop is called, so that a port can be tested before
+// its service is installed.
 type Listen func(ctx context.Context, name string, at []netip.AddrPort) (stop func(context.Context) error, err error)
 
 const (
@@ -37,8 +38,9 @@ const (
 	maxConcurrent = 128
 )
 
-// Test tests all links. It starts temporary listeners where needed and stops them before it returns. An error means that a
-// listener could not be stopped; it then exits by itself.
+// Test checks that the network allows each link: a TCP connection that a host needs to make to another host or
+// a BIG-IP. Ports that are not open yet get a temporary listener until Test returns. Failed connections are
+// part of the result. An error means that a listener could not be stopped; it then exits by itself.
 func Test(ctx context.Context, hosts map[string]Host, listen Listen, links []preflight.Link) (preflight.Reach, error) {
 	l := tester{hosts: hosts, start: listen, reach: preflight.Reach{CannotConnect: map[string]string{}, CannotListen: map[string]string{}, NoForwarding: map[string]bool{}}}
 	listeners := l.listen(ctx, links)
@@ -153,7 +155,8 @@ func (l *tester) try(ctx context.Context, links []preflight.Link) []preflight.At
 		})
 	}
 	_ = g.Wait() // errors are in CannotConnect
-	// With PermitOpen, sshd may forbid only some destinations. What matters is the API server's port.
+	// With PermitOpen, sshd may forbid only some destinations. Keep a host in NoForwarding only if forwarding
+	// to the API server's port on its own address fails too.
 	for name := range l.reach.NoForwarding {
 		i := slices.IndexFunc(links, func(k preflight.Link) bool { return k.To == name })
 		var tunnelErr *host.TunnelError

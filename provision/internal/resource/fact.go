@@ -25,14 +25,16 @@ type Fact struct {
 	Host, Cluster, Role string
 	// Versions are the versions of the installed components.
 	Versions map[string]string
-	// Own are the plan items of this host. The fact contains a digest of their wanted state, and the time of
-	// the last change to any of them.
+	// Own has one item, a wanted state, for each resource (file, service, ...) that drover manages on this host.
+	// The fact contains a digest of them, and the time of the last change to any of them.
 	Own []plan.Item
-	// Among reports whether an item is part of this run. nil means that all are.
+	// Among reports whether an item of Own is part of this run, which may cover only some resources. The fact
+	// depends only on those items, but its digest covers all. nil means that all are part of the run.
 	Among func(plan.ID) bool
 	Now   func() time.Time
 
 	state string // the digest of Own, once computed
+	// tells lists the items whose change causes the fact to be rewritten.
 	tells []plan.ID
 }
 
@@ -51,8 +53,8 @@ func (f Fact) WithDigest() Fact {
 // FactID returns the ID of a host's fact.
 func FactID(hostname string) plan.ID { return plan.NewID(hostname, "fact", "drover") }
 
-// Item returns the fact without the time of the last change, which is only known when something
-// changes.
+// Item returns the wanted state of the fact file. It omits the time of the last change, which is only known
+// when something changes.
 func (f Fact) Item() plan.Item {
 	if f.state == "" {
 		f = f.WithDigest()
@@ -62,8 +64,9 @@ func (f Fact) Item() plan.Item {
 	return plan.Item{ID: FactID(f.Host), Want: want, Reflects: f.tells}
 }
 
-// unread returns the items that are not among the Triggers of another item. Changes propagate along Triggers,
-// so every change on the host also changes one of the returned items.
+// unread returns the items that no other item reads. An item's Triggers are what it reads when it starts, such
+// as a service's configuration file, and a change to one of them restarts it.
+// So every change on the host also changes one of the returned items.
 func unread(items []plan.Item) []plan.ID {
 	read := map[plan.ID]bool{}
 	for _, i := range items {
@@ -93,7 +96,7 @@ func (f Fact) content() factContent {
 	return factContent{Cluster: f.Cluster, Role: f.Role, Versions: f.Versions, State: f.state}
 }
 
-// state returns the content as the state of a plan.
+// state returns the content as key-value pairs, which a plan compares and shows to the user.
 func (c factContent) state() plan.State {
 	var versions []string
 	for _, name := range slices.Sorted(maps.Keys(c.Versions)) {
@@ -107,7 +110,8 @@ func (c factContent) text() ([]byte, error) {
 	return append(text, '\n'), err
 }
 
-// Scope returns the path of the fact.
+// Scope names what must be read from the host for Observe: the fact file. (Package facts is drover's own
+// inspection of hosts, not Facter.)
 func (f Fact) Scope() facts.Scope { return facts.Scope{Paths: []string{FactPath}} }
 
 // Observe returns the content, mode and owner of the fact.

@@ -10,8 +10,8 @@ import (
 // The zero value is empty.
 type Set struct {
 	Resources []Resource
-	Items     []plan.Item // in the same order
-	// Known are states that were observed already, by ID.
+	Items     []plan.Item // Items[i] is Resources[i].Item(): the resource's entry in a plan
+	// Known holds the states of API objects that were prefetched, so that they are not read again.
 	Known map[plan.ID]plan.State
 }
 

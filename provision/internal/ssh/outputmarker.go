@@ -7,8 +7,9 @@ import (
 	"sync/atomic"
 )
 
-// markedOutput collects a command's stdout or stderr. It drops everything up to the marker line, which is output of the login shell,
-// sudo and PAM, and watches that part for sudo's password prompt.
+// markedOutput collects a remote command's stdout or stderr. A wrapper script prints a random line, the marker,
+// on both streams just before it starts the command. Anything earlier comes from the login shell, sudo or PAM:
+// it is watched for sudo's password prompt, and dropped when the marker arrives.
 type markedOutput struct {
 	marker   string // with its newline
 	prompt   string // sudo's password prompt; empty for passwordless sudo

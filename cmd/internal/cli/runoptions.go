@@ -1,0 +1,68 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"time"
+
+	"github.com/droverctl/drover/cmd/internal/view"
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/report"
+)
+
+// runOptions returns the options for a command that contacts hosts. p shows the progress of
+// probing; it may be nil.
+func (a *app) runOptions(p *view.Progress) provision.Options {
+	o := provision.Options{Grace: a.deadline.grace, Cache: cacheDir()}
+	o.Command, o.SudoPassword = a.log.Command, a.sudoPassword
+	o.Warn = func(text string) { a.view.Warn("%s", text) }
+	if p != nil {
+		o.Sink = p
+		o.Warn = func(text string) {
+			p.Event(report.Event{Time: time.Now(), Kind: report.Warning, Text: text})
+		}
+	}
+	if !a.nonInteractive && a.terminal.Present() {
+		o.SSH.Passphrase = a.passphrases(p)
+	}
+	return o
+}
+
+// cacheDir returns drover's cache directory, or "" if the user has none.
+func cacheDir() string {
+	dir, err := os.UserCacheDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(dir, "drover")
+}
+
+// probeProgress starts the progress display for probing hosts.
+func (a *app) probeProgress(c *inventory.Cluster, hosts []inventory.Host) *view.Progress {
+	var names []string
+	for _, h := range hosts {
+		if _, host := c.Host(h.Name); host { // else it is a BIG-IP
+			names = append(names, h.Name)
+		}
+	}
+	return a.view.Hosts("looked at", names)
+}
+
+// tuneGC tunes the garbage collector for large fleets. Read-only runs, which Puppet starts often, collect early
+// to save memory. Other runs collect late, under a soft limit of 512 KiB a host: collecting took a fifth of their
+// CPU time.
+func tuneGC(cluster *inventory.Cluster, readOnly bool) {
+	switch n := len(cluster.Hosts()); {
+	case n <= large:
+	case readOnly:
+		debug.SetGCPercent(75)
+	default:
+		debug.SetGCPercent(700)
+		debug.SetMemoryLimit(int64(n) << 19)
+	}
+}
+
+// large is the number of hosts above which tuneGC applies.
+const large = 256
