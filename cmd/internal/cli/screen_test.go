@@ -168,7 +168,7 @@ func TestTerminalsThatWantLess(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			f := newFleet(t, 2, hosttest.Config{}, rootUser, "")
 			f.slowly()
-			// One has failed, in red, long before the other ends.
+			// The summary shows this host in red, whenever the board happens to be redrawn.
 			f.machines[1].Inject(hosttest.Fault{Match: "drover-write-files", Do: hosttest.Fail, Exit: 1, Stderr: "mv: cannot move"})
 			c := f.drover(t, "apply", "--auto-approve")
 			c.Env = append(c.Env, "TERM=xterm-256color", test.env)

@@ -126,11 +126,20 @@ const spare = 2
 // frame renders the board so that it fits on the screen.
 func (b *board) frame(now time.Time, width, height int, color bool) []string {
 	rows := b.rows(max(0, height-spare-1))
-	lines := []string{b.head(now, width)}
+	lines := append([]string{b.head(now, width)}, rowLines(rows, now, width, color)...)
+	if len(rows) < len(b.hosts) && height > spare+1 {
+		lines = append(lines, ansi.Truncate("  "+b.others(len(rows)), max(1, width-1), "..."))
+	}
+	return lines[:min(len(lines), max(1, height-spare))]
+}
+
+// rowLines returns a line for each row, with the names in a column.
+func rowLines(rows []*row, now time.Time, width int, color bool) []string {
 	name := 0
 	for _, r := range rows {
 		name = max(name, min(len(r.name), width/3))
 	}
+	var lines []string
 	for _, r := range rows {
 		text, paint := r.text(now)
 		line := ansi.Truncate(fmt.Sprintf("  %-*s  %s", name, ansi.Truncate(r.name, name, "..."), text), max(1, width-1), "...")
@@ -139,10 +148,7 @@ func (b *board) frame(now time.Time, width, height int, color bool) []string {
 		}
 		lines = append(lines, line)
 	}
-	if len(rows) < len(b.hosts) && height > spare+1 {
-		lines = append(lines, ansi.Truncate("  "+b.others(len(rows)), max(1, width-1), "..."))
-	}
-	return lines[:min(len(lines), max(1, height-spare))]
+	return lines
 }
 
 // rows returns the hosts that get a line: all if they fit, otherwise those with running changes.
@@ -257,11 +263,10 @@ const maxSummaryRows = 20
 
 // summary returns the lines that replace the board at the end: the result of each host or, with many
 // hosts, of the unfinished ones.
-func (b *board) summary(now time.Time, width int) []string {
+func (b *board) summary(now time.Time, width int, color bool) []string {
 	if b.verb != "" {
 		return nil
 	}
-	var lines []string
 	var bad []*row
 	for _, r := range b.hosts {
 		if r.done < r.total {
@@ -272,18 +277,15 @@ func (b *board) summary(now time.Time, width int) []string {
 	if len(b.hosts) > maxSummaryRows {
 		shown = bad[:min(len(bad), maxSummaryRows)]
 	}
-	name := 0
-	for _, r := range shown {
-		name = max(name, min(len(r.name), width/3))
-	}
+	var rows []*row
 	for _, r := range shown {
 		one := *r
 		if one.done == one.total {
 			one.at = nil // hide rechecks of readiness conditions
 		}
-		text, _ := one.text(now)
-		lines = append(lines, ansi.Truncate(fmt.Sprintf("  %-*s  %s", name, ansi.Truncate(r.name, name, "..."), text), max(1, width-1), "..."))
+		rows = append(rows, &one)
 	}
+	lines := rowLines(rows, now, width, color)
 	if len(shown) < len(b.hosts) {
 		well := 0
 		machines := b.machines()

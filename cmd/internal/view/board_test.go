@@ -66,8 +66,11 @@ func TestABoardShowsWhatEachHostIsAt(t *testing.T) {
   n2       0/3  FAILED: unit:a.service
   n3       3/3  done
   cluster  0/3  waiting for others`
-	if d := cmp.Diff(want, strings.Join(b.summary(now, 65), "\n")); d != "" {
+	if d := cmp.Diff(want, strings.Join(b.summary(now, 65, false), "\n")); d != "" {
 		t.Errorf("summary: -want +got:\n%s", d)
+	}
+	if got := b.summary(now, 65, true); !strings.HasPrefix(got[2], red) || !strings.HasPrefix(got[3], green) {
+		t.Errorf("the summary does not show the failed host in red and the finished one in green: %q", got)
 	}
 }
 
@@ -94,7 +97,7 @@ func TestABoardFitsAnyScreen(t *testing.T) {
 		if len(lines) > max(1, height-1) {
 			t.Fatalf("%d lines on a screen of %d", len(lines), height)
 		}
-		for _, line := range append(lines, b.summary(noon, width)...) {
+		for _, line := range append(lines, b.summary(noon, width, false)...) {
 			if w := ansi.StringWidth(line); w > max(1, width-1) {
 				t.Fatalf("%d columns on a screen of %d: %q", w, width, line)
 			}

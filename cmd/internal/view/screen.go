@@ -114,7 +114,7 @@ func (l *live) close() {
 	close(l.halt)
 	l.ended.Wait()
 	width, _ := l.screen.size()
-	for _, line := range l.board.summary(time.Now(), width) {
+	for _, line := range l.board.summary(time.Now(), width, l.screen.color) {
 		l.lines += line + "\n"
 	}
 	l.draw(nil, width)
