@@ -25,6 +25,7 @@
 //	masters can be added and replaced                      TestMastersGrowAndAreReplaced
 //	no secret is readable by other users                   TestSecrets
 //	files are pushed to hosts that cannot reach a mirror   TestPortsBetweenHosts/bootstrap by push
+//	nodes learn routes from a route reflector              TestRouteReflectors
 //	blocked ports between hosts are detected               TestPortsBetweenHosts
 //	problems are reported with a fix                       TestWrongWorlds
 //	startup failures are reported with their cause         TestEvidence

@@ -44,9 +44,11 @@ type shape struct {
 	// Manual is how long a router that is managed by hand is waited for, by its
 	// name; drover configures the others.
 	Manual map[string]string
-	Push   bool   // hosts are sent their releases
-	FanOut bool   // hosts hand them on
-	Mirror string // the lab's own when empty
+	// Reflector is the host that is the BGP route reflector. Without one the hosts form a mesh.
+	Reflector string
+	Push      bool   // hosts are sent their releases
+	FanOut    bool   // hosts hand them on
+	Mirror    string // the lab's own when empty
 	// Waived are checks of the preflight that nobody heeds.
 	Waived []string
 	// Unknown are masters that are named and not described.
@@ -139,8 +141,10 @@ cluster "{{.shape.Cluster}}" {
     reason = "to see what comes of it"
   }
 {{end}}}
-{{end}}{{with .shape.BlockSize}}calico {
-  block_size = {{.}}
+{{end}}{{if or .shape.BlockSize .shape.Reflector}}calico {
+  {{with .shape.BlockSize}}block_size = {{.}}{{end}}
+  {{with .shape.Reflector}}topology = "route_reflectors"
+  route_reflectors = ["{{.}}"]{{end}}
 }
 {{end -}}
 ssh {

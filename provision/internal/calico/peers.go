@@ -20,6 +20,10 @@ const (
 	RouteReflectorCluster    = "224.0.0.1"
 )
 
+// ReflectorsPeer is the name of the BGPPeer that connects all nodes to the route reflectors. No BIG-IP's
+// BGPPeer can have this name, because the names of BIG-IPs have no dots.
+const ReflectorsPeer = prefix + "route.reflectors"
+
 // PeerName returns the name of a BIG-IP's BGPPeer and BGPFilter.
 func PeerName(bigip string) string { return prefix + bigip }
 
@@ -105,14 +109,13 @@ func rule(action v3.BGPFilterAction, op v3.BGPFilterMatchOperator, cidr netip.Pr
 }
 
 // reflectors returns the BGPPeer of every node with the route reflectors, which also have sessions
-// with each other. They are selected by the host name label, which every Node has. No BIG-IP can
-// have this object's name, because their names have no dots.
+// with each other. They are selected by the host name label, which every Node has.
 func reflectors(n Network) *unstructured.Unstructured {
 	names := slices.Sorted(slices.Values(n.RouteReflectors))
 	for i, name := range names {
 		names[i] = fmt.Sprintf("'%s'", name)
 	}
-	return custom(v3.KindBGPPeer, prefix+"route.reflectors", v3.BGPPeerSpec{
+	return custom(v3.KindBGPPeer, ReflectorsPeer, v3.BGPPeerSpec{
 		NodeSelector: "all()",
 		PeerSelector: fmt.Sprintf("kubernetes.io/hostname in { %s }", strings.Join(names, ", ")),
 	})

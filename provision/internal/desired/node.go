@@ -15,6 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/allocatable"
 	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/removal"
@@ -195,8 +196,13 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 	for _, t := range h.Taints {
 		want.Taints = append(want.Taints, corev1.Taint{Key: t.Key, Value: t.Value, Effect: corev1.TaintEffect(t.Effect)})
 	}
+	needs := []plan.ID{resource.GateID(gateAPI)}
+	if slices.Contains(routeReflectors(b.Cluster), h.Name) {
+		want.Annotations = map[string]string{calico.RouteReflectorAnnotation: calico.RouteReflectorCluster}
+		needs = append(needs, reflectorsPeerID())
+	}
 	step := resource.Step{
-		ID: nodeID(h), Needs: []plan.ID{resource.GateID(gateAPI)},
+		ID: nodeID(h), Needs: needs,
 		Want: plan.State{"fields": "as wanted"}, Content: resource.ContentOf(want),
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			o, err := seen.Cluster.ObserveNode(ctx, want)

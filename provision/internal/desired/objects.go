@@ -92,6 +92,8 @@ func (b *builder) applyAll(objs []*unstructured.Unstructured, needs []plan.ID) [
 		// A change would affect hosts that are not part of this run.
 		r.Leave = b.Only != nil && (slices.Contains(b.release, o) || slices.Contains(workloads(), kube.KeyOf(o)))
 		switch {
+		case o.GetKind() == "BGPConfiguration":
+			r = afterReflectors(r, b.Inputs)
 		case o == b.passwords:
 			r.Complete = func(ctx context.Context, api *kube.Client, secret *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 				return withKeptPasswords(ctx, api, secret, b.Cluster.BigIPs)

@@ -21,24 +21,27 @@ type Node struct {
 	Arch   string            // "amd64"
 	Labels map[string]string // in addition to the host name, OS and architecture
 	Taints []corev1.Taint
+	// Annotations are set in addition to those in which drover records what it manages.
+	Annotations map[string]string `json:",omitempty"`
 	// Unverified marks a Node that has yet to pass drover's check with a test pod. Excluded keeps it from
 	// announcing Service addresses until then. Both only matter when the Node is created.
 	Unverified, Excluded bool `json:"-"`
 }
 
-// drover records in annotations which labels and taints it set, to distinguish them from those of
-// others. Server-side apply cannot do this for taints: the list is atomic, and the node controllers
+// drover records in annotations which labels, annotations and taints it set, to distinguish them from
+// those of others. Server-side apply cannot do this for taints: the list is atomic, and the node controllers
 // write to it.
 const (
-	managedLabels = "drover.io/managed-labels" // names, separated by commas
-	managedTaints = "drover.io/managed-taints" // key:effect, separated by commas
+	managedLabels      = "drover.io/managed-labels"      // names, separated by commas
+	managedTaints      = "drover.io/managed-taints"      // key:effect, separated by commas
+	managedAnnotations = "drover.io/managed-annotations" // names, separated by commas; absent if there are none
 )
 
 // attachDetach lets the attach-detach controller manage a node's volumes. A kubelet sets it when it
 // registers.
 const attachDetach = "volumes.kubernetes.io/controller-managed-attach-detach"
 
-// ApplyNode creates a Node object, or updates its labels and taints. Labels and taints that others
+// ApplyNode creates a Node object, or updates its labels, annotations and taints. Those that others
 // set stay.
 func (c *Client) ApplyNode(ctx context.Context, want Node) error {
 	nodes := c.typed.CoreV1().Nodes()
@@ -215,6 +218,13 @@ func (n Node) mergeInto(have *corev1.Node) *corev1.Node {
 
 	if out.Annotations == nil {
 		out.Annotations = map[string]string{}
+	}
+	for _, gone := range append(split(have.Annotations[managedAnnotations]), managedAnnotations) {
+		delete(out.Annotations, gone)
+	}
+	if len(n.Annotations) > 0 {
+		maps.Copy(out.Annotations, n.Annotations)
+		out.Annotations[managedAnnotations] = strings.Join(slices.Sorted(maps.Keys(n.Annotations)), ",")
 	}
 	out.Annotations[attachDetach] = "true"
 	out.Annotations[managedLabels] = strings.Join(slices.Sorted(maps.Keys(labels)), ",")

@@ -114,6 +114,23 @@ func TestNodeLabelGivenUpIsNotTakenFromOthers(t *testing.T) {
 	}
 }
 
+func TestNodeLosesOnlyDroversAnnotations(t *testing.T) {
+	c := admin(t)
+	theirs := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "annotated", Annotations: map[string]string{"theirs": "1"}}}
+	if _, err := c.typed.CoreV1().Nodes().Create(t.Context(), theirs, metav1.CreateOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	without, with := Node{Name: "annotated"}, Node{Name: "annotated", Annotations: map[string]string{"ours": "2"}}
+	before := applyNode(t, c, without).Annotations
+	if got := applyNode(t, c, with).Annotations; got["ours"] != "2" || got["theirs"] != "1" {
+		t.Errorf("annotations %v", got)
+	}
+	wantState(t, observeNode(t, c, with), AsWanted)
+	if after := applyNode(t, c, without).Annotations; !maps.Equal(before, after) {
+		t.Errorf("annotations were %v, and are %v", before, after)
+	}
+}
+
 func TestApplyNodeAmongOtherWriters(t *testing.T) {
 	c := admin(t)
 	n := Node{Name: "busy", Labels: map[string]string{"step": "0"}}
