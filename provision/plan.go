@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -57,7 +58,8 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error)
 	found.Unreachable = leftOut(found, proposal)
 	changes, unseen, err := compare(ctx, c.source(found.Cluster), found, proposal.Wanted)
 	if err == nil && !c.options.noDetails {
-		details.Add(ctx, &changes, found.Cluster, proposal.Wanted.Resources, c.reader)
+		masters := cmp.Or(len(found.State.Masters), len(found.Cluster.KubeMasters))
+		details.Add(ctx, &changes, found.Cluster, masters, proposal.Wanted.Resources, c.reader)
 	}
 	return &Plan{
 		Plan: changes, Unreachable: found.Unreachable, Waiting: found.Waiting,

@@ -10,15 +10,16 @@ import (
 )
 
 // Add sets the Details of the plan's pending changes. reader returns nil for a host without a connection.
+// masters is the number of masters before the plan is applied, which the inventory may exceed.
 // At most one command runs on each host with changed files. If it fails, their diffs are omitted.
-func Add(ctx context.Context, p *plan.Plan, cluster *inventory.Cluster, wanted []resource.Resource, reader func(name string) host.Reader) {
+func Add(ctx context.Context, p *plan.Plan, cluster *inventory.Cluster, masters int, wanted []resource.Resource, reader func(name string) host.Reader) {
 	files := map[plan.ID]*plan.Change{}
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		if c.Action == plan.NoOp {
 			continue
 		}
-		if what := interrupts(c, cluster); what != "" {
+		if what := interrupts(c, cluster, masters); what != "" {
 			c.Details = &plan.Details{Interrupts: what}
 		} else if changesPublicFile(c) {
 			files[c.ID] = c

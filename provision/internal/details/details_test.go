@@ -61,7 +61,7 @@ func TestAddReadsOnlyChangedPublicFiles(t *testing.T) {
 			wanted, p.Changes = append(wanted, f), append(p.Changes, plan.Change{Item: f.Item(), Action: plan.Update, Before: before})
 		}
 		shell := &localShell{err: tc.err}
-		Add(t.Context(), &p, &inventory.Cluster{}, wanted, func(string) host.Reader { return shell })
+		Add(t.Context(), &p, &inventory.Cluster{}, 1, wanted, func(string) host.Reader { return shell })
 		for _, c := range p.Changes {
 			diff := ""
 			if c.Details != nil {
@@ -102,7 +102,7 @@ func TestSecretsAreMasked(t *testing.T) {
 	for _, anywhere := range []string{
 		"--client-secret=hunter", "password = 4711", "name: hunter-bgp", "Environment=HTTPS_PROXY=http://u:hunter@proxy",
 		`server = "https://mirror?sig=hunter"`, "staticPodURLHeader:\n  X-Own:\n  - hunter", "stats auth admin:hunter",
-		"-----BEGIN PRIVATE KEY-----\nhunter", "token: |\n  hunter",
+		"-----BEGIN PRIVATE KEY-----\nhunter", "token: |\n  hunter", "token: |\n  hunter=x", "header:\n- hunter== # prod",
 	} {
 		check(public+anywhere, public)
 		check(public, public+anywhere)
@@ -110,6 +110,7 @@ func TestSecretsAreMasked(t *testing.T) {
 	for _, onHost := range []string{
 		"hunter", "hunter=", "hunter==", `"hunter=",`, "hunter:x", "# use hunter", "Environment=X=hunter", "--x=hunter", "x: 47114711",
 		`server = "https://mirror/hunter"`, "name: a # hunter", `authorization = "hunter"`, "hunter\n  a: 1",
+		"hunter== # prod", "hunter= # prod", `"hunter==", "other=",`, `"hunter=", "other",`, "- hunter=x",
 	} {
 		check(public+onHost, public)
 	}
@@ -130,7 +131,11 @@ func TestInterrupts(t *testing.T) {
 		{3, "cluster/drain:n", "pods", "web/a", "these pods"},
 		{3, "cluster/drain:n", "pods", "none, but new pods can still be scheduled", ""},
 		{3, "cluster/node:n", "fields", "spec.taints.a:NoExecute: (none) → b", "the pods"},
+		{3, "cluster/node:n", "fields", "spec.taints.a:NoExecute: a → b", "the pods"},
 		{3, "cluster/node:n", "fields", "spec.taints.a:NoExecute: b → (none)", ""},
+		{3, "cluster/node:n", "fields", "spec.taints.a:NoExecute: b → (none); spec.taints.c:NoSchedule: (none) → d", ""},
+		{3, "cluster/node:n", "fields", "metadata.annotations[projectcalico.org/RouteReflectorClusterID]: (none) → 224.0.0.1", "the BGP sessions"},
+		{3, "cluster/object:BGPPeer drover-route.reflectors", "fields", "spec.peerSelector: a → b", "the BGP sessions"},
 		{3, "cluster/object:BGPPeer drover-f5-a", "fields", "spec.asNumber: 1 → 2", "all BGP sessions of f5-a"},
 		{3, "cluster/object:BGPPeer drover-f5-a", "fields", "metadata.labels.a: 1 → 2", ""},
 		{3, "cluster/object:Secret kube-system/drover-bgp", "fields", "data.f5-a: differs", "all BGP sessions of f5-a"},
@@ -139,8 +144,8 @@ func TestInterrupts(t *testing.T) {
 		{3, "f5-a/bgp:neighbors", "configuration", config(" neighbor 10.0.0.1 peer-group c"), ""},
 		{3, "f5-a/bgp:neighbors", "configuration", config(" neighbor 10.0.0.1 peer-group c", " no neighbor 10.0.0.2 peer-group c"), "BGP between f5-a and 10.0.0.2"},
 	} {
-		cluster := &inventory.Cluster{KubeMasters: make([]inventory.Host, tc.masters), BigIPs: []inventory.BigIP{{Name: "f5-a"}}}
-		got := interrupts(&plan.Change{Item: plan.Item{ID: plan.ID(tc.id)}, Action: plan.Update, Before: plan.State{tc.key: tc.value}}, cluster)
+		cluster := &inventory.Cluster{BigIPs: []inventory.BigIP{{Name: "f5-a"}}}
+		got := interrupts(&plan.Change{Item: plan.Item{ID: plan.ID(tc.id)}, Action: plan.Update, Before: plan.State{tc.key: tc.value}}, cluster, tc.masters)
 		if !strings.HasPrefix(got, tc.want) || (got == "") != (tc.want == "") {
 			t.Errorf("%+v: %q", tc, got)
 		}

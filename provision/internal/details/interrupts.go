@@ -19,24 +19,31 @@ const (
 	apiConnections = "watches and other open connections to this API server"
 )
 
-// newEvictingTaint matches a NoExecute taint that a Node does not have yet.
-var newEvictingTaint = regexp.MustCompile(`:NoExecute\]?: \(none\)`)
+// evictingTaint matches the difference of a NoExecute taint, and captures its wanted value.
+var evictingTaint = regexp.MustCompile(`:NoExecute\]?: [^;]* → ([^;]*)`)
+
+// evicts reports whether the differences of a Node add a NoExecute taint or change the value of one.
+func evicts(fields string) bool {
+	return slices.ContainsFunc(evictingTaint.FindAllStringSubmatch(fields, -1), func(m []string) bool { return m[1] != "(none)" })
+}
 
 // interrupts describes the connections, BGP sessions or pods that a planned change will interrupt, or returns
 // "". The texts say "this host" instead of a name, so that equal changes on many hosts can be grouped.
-func interrupts(c *plan.Change, cluster *inventory.Cluster) string {
+func interrupts(c *plan.Change, cluster *inventory.Cluster, masters int) string {
 	if c.Before == nil || c.Before.IsUnknown() {
 		return ""
 	}
 	switch kind, name, _ := strings.Cut(c.ID.What(), ":"); {
 	case kind == "unit" && !(resource.Unit{}).Down(c.Before):
-		return byRestart(name, len(cluster.KubeMasters))
+		return byRestart(name, masters)
 	case kind == "object":
 		return byObject(name, c.Before["fields"], cluster.BigIPs)
 	case kind == "bgp" && name == "neighbors":
 		return byBigIP(c)
-	case kind == "node" && newEvictingTaint.MatchString(c.Before["fields"]):
+	case kind == "node" && evicts(c.Before["fields"]):
 		return "the pods on this node that do not tolerate the new taint"
+	case kind == "node" && strings.Contains(c.Before["fields"], calico.RouteReflectorAnnotation+"]"):
+		return "the BGP sessions of this host with the other hosts"
 	case kind == "drain" && strings.Contains(c.Before["pods"], "/"): // namespace/name
 		return "these pods, which are evicted"
 	case kind == "reset" && c.Before["container"] != "":
@@ -76,6 +83,8 @@ func byObject(object, fields string, bigIPs []inventory.BigIP) string {
 		return allSessionsOf + "all hosts"
 	case object == "BGPConfiguration default" && changes("spec.nodeToNodeMeshEnabled: true"):
 		return "the BGP sessions of the mesh between the hosts"
+	case object == "BGPPeer "+calico.ReflectorsPeer && changes("spec.peerSelector"):
+		return "the BGP sessions with hosts that are no longer route reflectors"
 	case object == "DaemonSet kube-system/calico-node" && changes("spec.template"):
 		return "the BGP sessions of each host, while its calico-node restarts"
 	}

@@ -66,6 +66,8 @@ func (m masker) line(lines []string, i int) string {
 	switch {
 	case value == "":
 		return head
+	case strings.HasSuffix(head, "=") && slices.ContainsFunc(parents(lines, i), func(n int) bool { return isSensitive(lines, n) }):
+		return head[:len(head)-len(strings.TrimLeft(head, " \t"))] + mask // what precedes "=" may be part of the secret
 	case isSensitive(lines, i):
 		return head + mask
 	case m.settings[name] && simpleValue.MatchString(value): // the previous value of a public setting
@@ -93,9 +95,20 @@ func isSensitive(lines []string, i int) bool {
 	})
 }
 
+// isData reports whether what looks like a name before "=" is the beginning of a value, such as base64 with its
+// padding, or an element of a list.
+func isData(head, value string) bool {
+	name, equals := strings.CutSuffix(strings.TrimSpace(head), "=")
+	if !equals || strings.HasPrefix(strings.TrimLeft(strings.TrimPrefix(name, "- "), `"'`), "--") { // a flag
+		return false
+	}
+	padded := strings.HasPrefix(value, "=") || strings.HasPrefix(value, "#")
+	return padded || strings.HasPrefix(name, "- ") || strings.ContainsAny(name, `"'`)
+}
+
 // splitSetting splits a line before its value. A line that is no setting is all value, after its indentation.
 func splitSetting(line string) (head, name, value string) {
-	if m := setting.FindStringSubmatch(line); m != nil && (m[3] != "" || strings.HasSuffix(line, ":")) {
+	if m := setting.FindStringSubmatch(line); m != nil && (m[3] != "" || strings.HasSuffix(line, ":")) && !isData(m[1], m[3]) {
 		return m[1], m[2], m[3]
 	}
 	value = strings.TrimLeft(line, " \t")
