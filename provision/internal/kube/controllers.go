@@ -49,16 +49,9 @@ func (c *Client) controller(ctx context.Context, namespace string, ref *metav1.O
 
 // pods lists the pods that have not succeeded.
 func (c *Client) pods(ctx context.Context, namespace string) ([]corev1.Pod, error) {
-	var out []corev1.Pod
-	options := metav1.ListOptions{Limit: pageSize, FieldSelector: "status.phase!=Succeeded"}
-	for {
-		page, err := c.typed.CoreV1().Pods(namespace).List(ctx, options)
-		if err != nil {
-			return nil, fmt.Errorf("list pods: %w", err)
-		}
-		out = append(out, page.Items...)
-		if options.Continue = page.Continue; options.Continue == "" {
-			return out, nil
-		}
+	pods, err := listAll[corev1.Pod](ctx, metav1.ListOptions{FieldSelector: "status.phase!=Succeeded"}, c.typed.CoreV1().Pods(namespace).List)
+	if err != nil {
+		return nil, fmt.Errorf("list pods: %w", err)
 	}
+	return pods, nil
 }

@@ -40,17 +40,11 @@ func (c *Client) Leaving(ctx context.Context, nodes ...string) ([]corev1.Pod, er
 func (c *Client) PodsOn(ctx context.Context, nodes ...string) ([]corev1.Pod, error) {
 	var out []corev1.Pod
 	for _, name := range nodes {
-		options := metav1.ListOptions{Limit: pageSize, FieldSelector: "spec.nodeName=" + name}
-		for {
-			page, err := c.typed.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
-			if err != nil {
-				return nil, fmt.Errorf("list the pods on %s: %w", name, err)
-			}
-			out = append(out, page.Items...)
-			if options.Continue = page.Continue; options.Continue == "" {
-				break
-			}
+		pods, err := listAll[corev1.Pod](ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + name}, c.typed.CoreV1().Pods(metav1.NamespaceAll).List)
+		if err != nil {
+			return nil, fmt.Errorf("list the pods on %s: %w", name, err)
 		}
+		out = append(out, pods...)
 	}
 	return out, nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -52,20 +53,15 @@ func (c *Client) Heartbeat(ctx context.Context, name string) (Heartbeat, error) 
 // LeaseVersions returns the resource version of each node's lease. It changes when the kubelet renews
 // the lease.
 func (c *Client) LeaseVersions(ctx context.Context) (map[string]string, error) {
-	versions := map[string]string{}
-	options := metav1.ListOptions{Limit: pageSize}
-	for {
-		page, err := c.typed.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, options)
-		if err != nil {
-			return nil, fmt.Errorf("list the leases of nodes: %w", err)
-		}
-		for _, l := range page.Items {
-			versions[l.Name] = l.ResourceVersion
-		}
-		if options.Continue = page.Continue; options.Continue == "" {
-			return versions, nil
-		}
+	leases, err := listAll[coordinationv1.Lease](ctx, metav1.ListOptions{}, c.typed.CoordinationV1().Leases(corev1.NamespaceNodeLease).List)
+	if err != nil {
+		return nil, fmt.Errorf("list the leases of nodes: %w", err)
 	}
+	versions := map[string]string{}
+	for _, l := range leases {
+		versions[l.Name] = l.ResourceVersion
+	}
+	return versions, nil
 }
 
 // readyIs reports whether a node has a Ready condition whose status satisfies the given predicate.

@@ -9,7 +9,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/tools/pager"
 )
 
 // Get returns an object, or nil if the object or its kind does not exist.
@@ -43,16 +45,27 @@ func (c *Client) List(ctx context.Context, kind schema.GroupKind) ([]unstructure
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", kind, err)
 	}
-	var out []unstructured.Unstructured
-	options := metav1.ListOptions{Limit: pageSize}
-	for {
-		page, err := c.dynamic.Resource(r.gvr).List(ctx, options)
-		if err != nil {
-			return nil, fmt.Errorf("list %s: %w", kind, err)
-		}
-		out = append(out, page.Items...)
-		if options.Continue = page.GetContinue(); options.Continue == "" {
-			return out, nil
-		}
+	all, err := listAll[unstructured.Unstructured](ctx, metav1.ListOptions{}, c.dynamic.Resource(r.gvr).List)
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", kind, err)
 	}
+	return all, nil
+}
+
+// pageSize limits one page of a list.
+const pageSize = 500
+
+// listAll returns the items of all pages of a list. T is the type of the items of L.
+func listAll[T any, L runtime.Object](ctx context.Context, options metav1.ListOptions, list func(context.Context, metav1.ListOptions) (L, error)) ([]T, error) {
+	pages := pager.New(func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return list(ctx, o) })
+	pages.PageSize = pageSize
+	var all []T
+	err := pages.EachListItem(ctx, options, func(item runtime.Object) error {
+		all = append(all, *any(item).(*T))
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return all, nil
 }

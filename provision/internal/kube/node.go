@@ -180,18 +180,7 @@ func (c *Client) nodes(ctx context.Context, want []Node) (Nodes, error) {
 }
 
 func (c *Client) allNodes(ctx context.Context) ([]corev1.Node, error) {
-	var out []corev1.Node
-	options := metav1.ListOptions{Limit: pageSize}
-	for {
-		page, err := c.typed.CoreV1().Nodes().List(ctx, options)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, page.Items...)
-		if options.Continue = page.Continue; options.Continue == "" {
-			return out, nil
-		}
-	}
+	return listAll[corev1.Node](ctx, metav1.ListOptions{}, c.typed.CoreV1().Nodes().List)
 }
 
 // mergeInto returns a copy of have with the wanted labels, annotations and taints.

@@ -14,9 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// pageSize limits one page of a list.
-const pageSize = 500
-
 // Owned lists the objects of the given kinds that drover created. With no kinds, it searches all kinds. An
 // object counts only if drover's field manager set its managed-by label, so a label copied into another manifest
 // is ignored. Kinds that the API does not serve are skipped.
@@ -67,25 +64,21 @@ func (c *Client) owned(ctx context.Context, gvk schema.GroupVersionKind, since t
 	if err != nil {
 		return nil, err
 	}
+	labeled := metav1.ListOptions{LabelSelector: ManagedByLabel + "=" + ManagedBy}
+	all, err := listAll[metav1.PartialObjectMetadata](ctx, labeled, c.metadata.Resource(r.gvr).List)
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", gvk.Kind, err)
+	}
 	var out []Ref
-	options := metav1.ListOptions{LabelSelector: ManagedByLabel + "=" + ManagedBy, Limit: pageSize}
-	for {
-		page, err := c.metadata.Resource(r.gvr).List(ctx, options)
-		if err != nil {
-			return nil, fmt.Errorf("list %s: %w", gvk.Kind, err)
-		}
-		for _, o := range page.Items {
-			if createdByDrover(&o) {
-				out = append(out, Ref{
-					Key:     Key{Group: gvk.Group, Kind: gvk.Kind, Namespace: o.Namespace, Name: o.Name},
-					Version: r.gvr.Version, UID: o.UID,
-				})
-			}
-		}
-		if options.Continue = page.Continue; options.Continue == "" {
-			return out, nil
+	for _, o := range all {
+		if createdByDrover(&o) {
+			out = append(out, Ref{
+				Key:     Key{Group: gvk.Group, Kind: gvk.Kind, Namespace: o.Namespace, Name: o.Name},
+				Version: r.gvr.Version, UID: o.UID,
+			})
 		}
 	}
+	return out, nil
 }
 
 // createdByDrover reports whether drover created an object.

@@ -21,17 +21,35 @@ type ReadyReplicas struct {
 // ReadyReplicas counts the ready pods of each controller that has pods to evict from a node.
 func (c *Client) ReadyReplicas(ctx context.Context, node string) (ReadyReplicas, error) {
 	s := ReadyReplicas{map[types.UID]Key{}, map[types.UID]int{}}
-	pods, err := c.pods(ctx, metav1.NamespaceAll)
+	leaving, err := c.Leaving(ctx, node)
 	if err != nil {
 		return s, err
 	}
-	for i := range pods {
-		if by := metav1.GetControllerOf(&pods[i]); by != nil && pods[i].Spec.NodeName == node && evictable(&pods[i]) {
-			s.controllers[by.UID] = Key{Kind: by.Kind, Namespace: pods[i].Namespace, Name: by.Name}
+	for i := range leaving {
+		if by := metav1.GetControllerOf(&leaving[i]); by != nil && leaving[i].Status.Phase != corev1.PodSucceeded {
+			s.controllers[by.UID] = Key{Kind: by.Kind, Namespace: leaving[i].Namespace, Name: by.Name}
 		}
 	}
+	pods, err := s.pods(ctx, c)
 	s.ready = s.count(pods)
-	return s, nil
+	return s, err
+}
+
+// pods lists the pods in the namespaces of the controllers.
+func (s ReadyReplicas) pods(ctx context.Context, c *Client) ([]corev1.Pod, error) {
+	var all []corev1.Pod
+	listed := map[string]bool{}
+	for _, controller := range s.controllers {
+		if listed[controller.Namespace] {
+			continue
+		}
+		pods, err := c.pods(ctx, controller.Namespace)
+		if err != nil {
+			return nil, err
+		}
+		all, listed[controller.Namespace] = append(all, pods...), true
+	}
+	return all, nil
 }
 
 // count returns the number of ready pods by controller.
@@ -58,7 +76,7 @@ func podReady(p *corev1.Pod) bool {
 // ReplicasRestored returns nil if each controller has as many ready pods as before. Controllers that were
 // deleted or scaled down are ignored.
 func (c *Client) ReplicasRestored(ctx context.Context, s ReadyReplicas) error {
-	pods, err := c.pods(ctx, metav1.NamespaceAll)
+	pods, err := s.pods(ctx, c)
 	if err != nil {
 		return err
 	}
