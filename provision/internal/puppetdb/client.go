@@ -143,7 +143,7 @@ func (c *Client) query(ctx context.Context, entity string, query any, row func(j
 
 // rows calls row for each element. The response must be exactly one complete JSON array.
 func rows(answer io.Reader, row func(json.RawMessage) error) error {
-	limited := &limit{r: answer, all: maxAnswer}
+	limited := &limit{r: answer, row: maxRow, all: maxAnswer}
 	d := json.NewDecoder(limited)
 	if t, err := d.Token(); err != nil || t != json.Delim('[') {
 		return badAnswer(err, "it is not a list")
