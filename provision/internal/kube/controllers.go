@@ -14,9 +14,13 @@ import (
 
 // controller follows owner references from a pod's controller up to the topmost owner.
 func (c *Client) controller(ctx context.Context, namespace string, ref *metav1.OwnerReference) (owner, error) {
-	since := time.Now()
+	since, visited := time.Now(), map[owner]bool{}
 	for {
 		found := owner{Kind: ref.Kind, Name: ref.Name}
+		if visited[found] { // the API accepts objects that own each other
+			return found, nil
+		}
+		visited[found] = true
 		gv, err := schema.ParseGroupVersion(ref.APIVersion)
 		if err != nil {
 			return found, nil

@@ -138,6 +138,13 @@ func TestWorkloads(t *testing.T) {
 	pod(t, c, "users", "alone", isReady)
 	pod(t, c, "users", "orphan", isReady, by("apps/v1", "ReplicaSet", "gone"))
 	pod(t, c, "users", "odd", isReady, by("no.such/v1", "Thing", "thing"))
+	for name, owner := range map[string]string{"hen": "egg", "egg": "hen"} {
+		owned := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name, OwnerReferences: []metav1.OwnerReference{by("v1", "ConfigMap", owner)}}}
+		if _, err := c.typed.CoreV1().ConfigMaps("users").Create(t.Context(), owned, metav1.CreateOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	pod(t, c, "users", "cycle", isReady, by("v1", "ConfigMap", "hen"))
 	proof := object(t, "{apiVersion: v1, kind: Pod, metadata: {name: proof, namespace: users}, spec: {containers: [{name: c, image: i}]}}")
 	Own(proof)
 	if err := c.Apply(t.Context(), proof); err != nil {
@@ -154,7 +161,7 @@ func TestWorkloads(t *testing.T) {
 			got = append(got, w.String())
 		}
 	}
-	want := []string{"Deployment users/dns (2 pods)", "Pod users/alone (1 pods)", "ReplicaSet users/gone (1 pods)", "Thing users/thing (1 pods)"}
+	want := []string{"ConfigMap users/hen (1 pods)", "Deployment users/dns (2 pods)", "Pod users/alone (1 pods)", "ReplicaSet users/gone (1 pods)", "Thing users/thing (1 pods)"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
