@@ -307,17 +307,11 @@ func (b *values) texts(name string) (list []string, ok bool) {
 
 // textMap reads a map of strings.
 func (b *values) textMap(name string) (m map[string]string, ok bool) {
-	v, ok := b.value(name)
+	values, ok := b.entries(name)
 	if !ok {
 		return nil, false
 	}
-	if t := v.Type(); !t.IsObjectType() && !t.IsMapType() {
-		b.wrongType(name, "a map", v)
-		return nil, false
-	}
-	b.locateKeys(name)
 	m = map[string]string{}
-	values := v.AsValueMap()
 	for _, key := range sortedKeys(values) {
 		e := values[key]
 		m[key] = ""

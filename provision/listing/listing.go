@@ -3,7 +3,6 @@ package listing
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -19,9 +18,29 @@ func Short(items []string, most int) string {
 // First truncates a list to the length most and appends an entry such as "and 4 more". A list that is only one
 // item too long is returned whole, because the extra entry would take as much room.
 func First(items []string, most int) []string {
-	more := len(items) - most
-	if more <= 1 {
+	if len(items) <= most+1 {
 		return items
 	}
-	return append(slices.Clone(items[:most]), fmt.Sprintf("and %d more", more))
+	return FirstFunc(items, most, func(item string) string { return item })
+}
+
+// FirstFunc formats at most the first most items, and appends an entry such as "and 4 more" if there are others.
+// It is for items that take several lines, or that are expensive to format.
+func FirstFunc[T any](items []T, most int, format func(T) string) []string {
+	var out []string
+	for _, item := range items[:min(len(items), most)] {
+		out = append(out, format(item))
+	}
+	if more := len(items) - most; more > 0 {
+		out = append(out, fmt.Sprintf("and %d more", more))
+	}
+	return out
+}
+
+// Count formats a number with a noun whose plural ends in s: "1 host", "2 hosts".
+func Count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -33,3 +33,11 @@ func TestFirst(t *testing.T) {
 		t.Errorf("the list itself has changed: %q", items)
 	}
 }
+
+func TestFirstFuncFormatsOnlyWhatIsShown(t *testing.T) {
+	calls := 0
+	got := FirstFunc([]int{1, 2, 3}, 2, func(n int) string { calls++; return Count(n, "pod") })
+	if !slices.Equal(got, []string{"1 pod", "2 pods", "and 1 more"}) || calls != 2 {
+		t.Errorf("%q, with %d calls", got, calls)
+	}
+}

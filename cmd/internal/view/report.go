@@ -42,19 +42,15 @@ const maxFailures, maxFailureLines = 5, 10
 // causes repeats the failures briefly, because Puppet's reports keep only the end of the output.
 func (v View) causes(r report.Report) string {
 	failed := slices.DeleteFunc(slices.Clone(r.Outcomes), func(o report.Outcome) bool { return o.Kind != report.Failed || o.Err == nil })
-	shown := failed[:min(len(failed), maxFailures)]
-	var b strings.Builder
-	for _, o := range shown {
+	failures := listing.FirstFunc(failed, maxFailures, func(o report.Outcome) string {
 		lines := strings.Split(strings.TrimSpace(v.clean(o.Err.Error())), "\n")
-		fmt.Fprintf(&b, "\n  failed: %s: %s", o.Change.ID, shortened(lines[0]))
-		for _, l := range lines[1:min(len(lines), maxFailureLines/len(shown))] {
-			b.WriteString("\n    " + shortened(l))
+		text := fmt.Sprintf("failed: %s: %s", o.Change.ID, shortened(lines[0]))
+		for _, l := range lines[1:min(len(lines), maxFailureLines/min(len(failed), maxFailures))] {
+			text += "\n    " + shortened(l)
 		}
-	}
-	if more := len(failed) - len(shown); more > 0 {
-		fmt.Fprintf(&b, "\n  and %d more", more)
-	}
-	return b.String()
+		return text
+	})
+	return strings.Join(append([]string{""}, failures...), "\n  ")
 }
 
 // leftOut returns the note about unreachable hosts below a run's result.

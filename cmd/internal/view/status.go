@@ -278,12 +278,11 @@ func problems(b *strings.Builder, list []string) {
 		return
 	}
 	fmt.Fprintln(b, "\nnot well")
-	for _, p := range list[:min(len(list), 2*maxRows)] {
-		fmt.Fprintln(b, "  "+strings.ReplaceAll(p, "\n", "\n    "))
+	text := strings.Join(listing.FirstFunc(list, 2*maxRows, func(p string) string { return strings.ReplaceAll(p, "\n", "\n    ") }), "\n  ")
+	if len(list) > 2*maxRows {
+		text += " (-o json has them all)"
 	}
-	if n := len(list) - 2*maxRows; n > 0 {
-		fmt.Fprintf(b, "  and %d more (-o json has them all)\n", n)
-	}
+	fmt.Fprintln(b, "  "+text)
 }
 
 // brief returns the first line of text, with an ellipsis if there are more.

@@ -65,37 +65,32 @@ func routeReflectors(c *inventory.Cluster, down []string) []Check {
 }
 
 // bigipSessions checks max_peers: a BIG-IP has one BGP session with every host.
-func bigipSessions(c *inventory.Cluster) []Check {
-	var checks []Check
-	n := int64(len(c.Hosts()))
+func bigipSessions(c *inventory.Cluster) (checks []Check) {
 	for _, f5 := range c.BigIPs {
-		if f5.MaxPeers == 0 {
-			continue
-		}
-		limit := int64(f5.MaxPeers)
-		checks = append(checks, Check{
-			ID: "bigip-sessions", Subject: f5.Name, weight: float64(n - limit), At: f5.Where.At("max_peers").Ptr(),
-			Measured:  count(int(n), "BGP session"),
-			Threshold: fmt.Sprintf("%d, warning above %d", limit, fourFifths(limit)),
-		}.judged(grade(n, fourFifths(limit), limit), "raise max_peers if the unit can hold more, or make several clusters"))
+		check := Check{ID: "bigip-sessions", Subject: f5.Name, At: f5.Where.At("max_peers").Ptr()}
+		checks = append(checks, bigipLimit(check, int64(len(c.Hosts())), int64(f5.MaxPeers), "BGP session",
+			"raise max_peers if the unit can hold more, or make several clusters")...)
 	}
 	return checks
 }
 
 // bigipRoutes checks max_routes: a BIG-IP learns every address block and the service network.
-func bigipRoutes(c *inventory.Cluster) []Check {
-	var checks []Check
-	n := allBlocks(c) + 1
+func bigipRoutes(c *inventory.Cluster) (checks []Check) {
+	routes := allBlocks(c) + 1
 	for _, f5 := range c.BigIPs {
-		if f5.MaxRoutes == 0 {
-			continue
-		}
-		limit := int64(f5.MaxRoutes)
-		checks = append(checks, Check{
-			ID: "bigip-routes", Subject: f5.Name, weight: float64(n - limit), At: f5.Where.At("max_routes").Ptr(),
-			Measured:  count(int(n), "route"),
-			Threshold: fmt.Sprintf("%d, warning above %d", limit, fourFifths(limit)),
-		}.judged(grade(n, fourFifths(limit), limit), "raise max_routes if the unit can hold more, or use larger blocks (a smaller block_size number) before the cluster is made"))
+		check := Check{ID: "bigip-routes", Subject: f5.Name, At: f5.Where.At("max_routes").Ptr()}
+		checks = append(checks, bigipLimit(check, routes, int64(f5.MaxRoutes), "route",
+			"raise max_routes if the unit can hold more, or use larger blocks (a smaller block_size number) before the cluster is made")...)
 	}
 	return checks
+}
+
+// bigipLimit completes a check of n sessions or routes against a BIG-IP's limit. Without a limit (0) there is no check.
+func bigipLimit(check Check, n, limit int64, noun, fix string) []Check {
+	if limit == 0 {
+		return nil
+	}
+	check.weight, check.Measured = float64(n-limit), count(int(n), noun)
+	check.Threshold = fmt.Sprintf("%d, warning above %d", limit, fourFifths(limit))
+	return []Check{check.judged(grade(n, fourFifths(limit), limit), fix)}
 }

@@ -83,7 +83,7 @@ func TestChangedLines(t *testing.T) {
 		{"--v=4\n--other=word", "--token-auth-file=/etc/t", "- --v=4|- --other=***|+ --token-auth-file=/etc/t"},
 		{"\x1b[2J\r\u202e 1", "\x1b", `- \x1b[***\r*** 1|+ \x1b`},
 		{"a: 1\r\n", "a: 1\n", "  (only the ends of lines differ)"},
-		{strings.Repeat("1\n", 100), "", strings.Repeat("- 1|", maxLines) + "  (40 more lines)"},
+		{strings.Repeat("1\n", 100), "", strings.Repeat("- 1|", maxLines) + "and 40 more"},
 	} {
 		if got := strings.Join(changedLines(tc[0], tc[1], nil), "|"); got != tc[2] {
 			t.Errorf("got  %q\nwant %q", got, tc[2])

@@ -1,12 +1,12 @@
 package details
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/pmezard/go-difflib/difflib"
 
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -32,7 +32,7 @@ func changedLines(current, wanted string, secrets []string) []string {
 	add := func(sign string, lines []string, begin, end int) {
 		for i := begin; i < end; i++ {
 			if len(out) > maxLines {
-				out = append(out, "") // placeholder, counted for "(n more lines)"
+				out = append(out, "") // placeholder, only counted for "and N more"
 				continue
 			}
 			path := ""
@@ -52,10 +52,7 @@ func changedLines(current, wanted string, secrets []string) []string {
 			add("+ ", to, op.J1, op.J2)
 		}
 	}
-	if more := len(out) - maxLines; more > 1 {
-		return append(out[:maxLines:maxLines], fmt.Sprintf("  (%d more lines)", more))
-	}
-	return out
+	return listing.First(out, maxLines)
 }
 
 // splitLines drops the continuation marks of unit files, so that a new last flag changes one line, not two.

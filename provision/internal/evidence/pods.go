@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // maxPods is the number of pods to describe.
@@ -17,14 +18,7 @@ func Pods(ctx context.Context, api *kube.Client, node string, keys ...kube.Key) 
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
 	pods, err := api.UnreadyPods(ctx, node, keys...)
-	var out []string
-	for i, p := range pods {
-		if i == maxPods {
-			out = append(out, fmt.Sprintf("%d more pods are not ready", len(pods)-i))
-			break
-		}
-		out = append(out, pod(ctx, api, p))
-	}
+	out := listing.FirstFunc(pods, maxPods, func(p kube.UnreadyPod) string { return pod(ctx, api, p) })
 	if err != nil {
 		out = append(out, fmt.Sprintf("cannot read the other pods: %v", err))
 	}

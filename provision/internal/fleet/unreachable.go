@@ -2,9 +2,11 @@ package fleet
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
+	"strings"
+
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // WithUnreachable joins err with the connection errors of the unreachable hosts (keyed by host name), because
@@ -28,5 +30,5 @@ const maxUnreachable = 10
 func (m manyUnreachable) Unwrap() []error { return m }
 
 func (m manyUnreachable) Error() string {
-	return fmt.Sprintf("%v\nand %d more hosts are unreachable", errors.Join(m[:maxUnreachable]...), len(m)-maxUnreachable)
+	return strings.Join(listing.FirstFunc(m, maxUnreachable, error.Error), "\n") + " hosts are unreachable"
 }

@@ -11,6 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/droverctl/drover/provision/listing"
 )
 
 const (
@@ -34,13 +36,7 @@ func (c *Client) unready(ctx context.Context, k Key, away []string) string {
 	if len(pods) == 0 {
 		return ""
 	}
-	var words []string
-	for i := range pods[:min(len(pods), maxUnready)] {
-		words = append(words, c.describe(ctx, &pods[i]))
-	}
-	if more := len(pods) - maxUnready; more > 0 {
-		words = append(words, fmt.Sprintf("and %d more", more))
-	}
+	words := listing.FirstFunc(pods, maxUnready, func(p corev1.Pod) string { return c.describe(ctx, &p) })
 	return ": " + strings.Join(words, "; ")
 }
 
