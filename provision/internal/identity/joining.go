@@ -120,12 +120,8 @@ func former(h inventory.Host, snap facts.Snapshot, m etcd.Member, noted bool) (*
 	}
 	what := "says that it is a member of the cluster"
 	if !noted {
-		what = "holds the credentials of a kubelet"
+		what = holdsCredentials
 	}
-	return nil, &diag.Problem{
-		Code:    "machine-not-empty",
-		Summary: fmt.Sprintf("the machine at %s is to take %s's place, and %s", h.Address, h.Name, what),
-		Detail:  "drover reuses no earlier state: the machine that replaces a master must be empty.",
-		Fix:     fmt.Sprintf("run `drover reset %s`, which takes its etcd out of the cluster as well, and `drover node replace %[1]s` again", h.Name),
-	}
+	return nil, notEmpty(h, what,
+		fmt.Sprintf("run `drover reset %s`, which takes its etcd out of the cluster as well, and `drover node replace %[1]s` again", h.Name))
 }

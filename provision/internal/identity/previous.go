@@ -23,16 +23,27 @@ func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains 
 	case noted: // the machine has a membership file, so it is the current member
 		return false, nil
 	case joined && (remains || NodeElsewhere(node, h.Address)):
-		return false, &diag.Problem{
-			Code: "machine-not-empty", Host: h.Name, At: h.Where.At("address").Ptr(),
-			Summary: fmt.Sprintf("the machine at %s is to take %s's place, and holds the credentials of a kubelet", h.Address, h.Name),
-			Detail:  "drover reuses no earlier state: the machine that replaces a node must be empty.",
-			Fix:     fmt.Sprintf("remove what is there, /var/lib/kubelet above all, and run `drover node replace %s` again", h.Name),
-		}
+		return false, notEmpty(h, holdsCredentials,
+			fmt.Sprintf("remove what is there, /var/lib/kubelet above all, and run `drover node replace %s` again", h.Name))
 	case joined: // the machine joined, but the run was interrupted before writing the membership file
 		return false, nil
 	}
 	return PreviousNode(snap, node).UID != "" || remains, nil
+}
+
+const holdsCredentials = "holds the credentials of a kubelet"
+
+// notEmpty returns the refusal to replace a host by a machine that is not empty. what says what was found on it.
+func notEmpty(h inventory.Host, what, fix string) *diag.Problem {
+	kind := "node"
+	if h.Role == inventory.RoleMaster {
+		kind = "master"
+	}
+	return &diag.Problem{
+		Code: "machine-not-empty", Host: h.Name, At: h.Where.At("address").Ptr(), Fix: fix,
+		Summary: fmt.Sprintf("the machine at %s is to take %s's place, and %s", h.Address, h.Name, what),
+		Detail:  "drover reuses no earlier state: the machine that replaces a " + kind + " must be empty.",
+	}
 }
 
 // PreviousNode returns node if it belongs to a previous machine: a kubelet has reported its address, and the

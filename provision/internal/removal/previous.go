@@ -125,15 +125,25 @@ func previousMasterNodeDeleted(j identity.Joiner, needs ...plan.ID) resource.Ste
 			if exists, err := former.HasNode(ctx, w.Cluster, j.Name); !exists {
 				return err
 			}
-			return deleteNode(ctx, w.Cluster, j.Name)
+			return deleteNode(ctx, w.Cluster, j.Name, true)
 		},
 	}
 }
 
-func deleteNode(ctx context.Context, access *cluster.Client, name string) error {
+// deleteNode deletes a Node with its certificate requests and, for a master, the lease of its API server. The
+// Node goes last: if this run is killed, the next one detects the unfinished removal only while the Node exists.
+func deleteNode(ctx context.Context, access *cluster.Client, name string, master bool) error {
 	api, err := access.API(ctx)
 	if err != nil {
 		return err
+	}
+	if err := api.ForgetRequests(ctx, name); err != nil {
+		return err
+	}
+	if master {
+		if err := api.ForgetAPIServer(ctx, name); err != nil {
+			return err
+		}
 	}
 	return api.Delete(ctx, kube.Ref{Key: kube.Key{Kind: "Node", Name: name}, Version: "v1"})
 }

@@ -304,17 +304,7 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 			if err := requireNodeDown(ctx, w, n); err != nil {
 				return err
 			}
-			// Delete these objects first: if this run is killed, the next one detects the unfinished removal
-			// only while the Node exists.
-			if err := api.ForgetRequests(ctx, name); err != nil {
-				return err
-			}
-			if n.Master {
-				if err := api.ForgetAPIServer(ctx, name); err != nil {
-					return err
-				}
-			}
-			if err := deleteNode(ctx, w.Cluster, name); err != nil {
+			if err := deleteNode(ctx, w.Cluster, name, n.Master); err != nil {
 				return err
 			}
 			return wait.For(ctx, wait.Condition{
