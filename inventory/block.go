@@ -12,13 +12,16 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
+// This file checks the structure of one HCL block against its spec, the grammar of that kind of block. It reports
+// unknown, missing and duplicate contents.
+
 // decoder builds the Cluster and collects the problems of all files.
 type decoder struct {
 	cluster  *Cluster
 	problems diag.Problems
-	files    map[string][]byte
-	sources  sources
-	start    diag.Range // start of the first file, where inventory-wide problems are reported
+	files    map[string][]byte // contents by file name
+	sources  sources           // the lines that problems may quote, without secrets
+	start    diag.Range        // start of the first file, where inventory-wide problems are reported
 
 	seen map[string]diag.Range // blocks that may occur only once, by kind
 	// rows is true while the elements (rows) of a for_each are decoded. repeated holds the source positions
@@ -39,6 +42,7 @@ func newDecoder() *decoder {
 	}
 }
 
+// report records a problem. Within a for_each it also notes the position, so that repeats can be dropped later.
 func (d *decoder) report(p diag.Problem) {
 	if d.rows {
 		d.repeated[*p.At] = true
@@ -58,7 +62,7 @@ func (d *decoder) newBlock(spec blockSpec, s scope) *block {
 // spec; its attributes are not evaluated yet.
 type block struct {
 	formats
-	raw hcl.Blocks
+	raw hcl.Blocks // the nested blocks
 }
 
 // formats parses attribute values that have a syntax of their own, such as addresses, URLs and
@@ -69,10 +73,10 @@ type formats struct{ values }
 type values struct {
 	d     *decoder
 	spec  blockSpec
-	scope scope
+	scope scope  // the functions and variables that expressions can use
 	title string // for messages: kube_node "web-1"
-	name  string
-	where Where
+	name  string // the block's label
+	where Where  // positions of the block and of its attributes
 	attrs hcl.Attributes
 	// meant holds the attributes that were written with a spelling mistake. They are not reported
 	// as missing.
@@ -98,6 +102,8 @@ func (d *decoder) open(spec blockSpec, raw *hcl.Block, s scope) *block {
 	return b
 }
 
+// read fills b.attrs and b.raw from a body in HCL's native syntax or in JSON, and reports unknown names. A free
+// block, such as locals, accepts attributes of any name. scope.broken means that the file has syntax errors.
 func (b *block) read(body hcl.Body) {
 	if native, ok := body.(*hclsyntax.Body); ok {
 		b.unknown(native)
@@ -161,6 +167,8 @@ func (b *block) unknownProperty(h *hcl.Diagnostic) bool {
 	return true
 }
 
+// unknownAttr reports an attribute that is not in the spec. at is the position of its name, and whole includes its
+// value. If the name resembles that of a secret attribute, the source lines are hidden.
 func (b *block) unknownAttr(name string, at, whole diag.Range) {
 	meant, _ := b.spec.attr(nearest(name, b.spec.attrNames()))
 	b.meant[meant.name] = true
@@ -182,6 +190,7 @@ func (b *block) unknownAttr(name string, at, whole diag.Range) {
 	b.d.report(p)
 }
 
+// unknownBlock reports a nested block that is not in the spec.
 func (b *block) unknownBlock(kind string, at diag.Range) {
 	b.d.incomplete = true
 	p := diag.Problem{
@@ -202,6 +211,7 @@ func (b *block) unknownBlock(kind string, at diag.Range) {
 	b.d.report(p)
 }
 
+// checkLabels reports a nested block with the wrong number of labels: a named block has one, others have none.
 func (b *block) checkLabels(spec blockSpec, raw *hclsyntax.Block) {
 	want := 0
 	if spec.named {
@@ -226,6 +236,7 @@ func (b *block) checkLabels(spec blockSpec, raw *hclsyntax.Block) {
 	})
 }
 
+// missing reports required attributes that are absent, unless a syntax error may hide them.
 func (b *block) missing() {
 	if b.scope.broken {
 		return
@@ -245,8 +256,8 @@ func (b *values) reportMissing(a attrSpec, at diag.Range) {
 	})
 }
 
-// each opens the blocks in b. first is false for the second and later occurrences of a block that
-// may occur only once. Their problems are still reported.
+// each opens the blocks in b and calls do for each. seen records the kinds that have occurred. first is false for
+// the second and later occurrences of a block that may occur only once. Their problems are still reported.
 func (b *block) each(seen map[string]diag.Range, do func(inner *block, first bool)) {
 	for _, raw := range b.raw {
 		spec, _ := b.spec.block(raw.Type)

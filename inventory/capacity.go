@@ -7,6 +7,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file decodes and validates the inventory's capacity block: the workloads that must fit, and the thresholds
+// and waivers of capacity checks. The checks themselves are in provision/internal/capacity.
+
 // CapacityCheck describes a check of the cluster's sizing that the inventory can refer to by ID. Every check
 // can be waived (its result accepted), and some have configurable thresholds.
 type CapacityCheck struct {
@@ -121,9 +124,9 @@ func decodeCapacity(b *block, c *Capacity) {
 	})
 }
 
-// checkThresholds reports thresholds of checks that do not exist or have none.
+// checkThresholds reports threshold blocks that name an unknown check, or that do not suit their check.
 func (d validator) checkThresholds(thresholds []Threshold) {
-	var able []string
+	var able []string // the checks that have thresholds
 	for _, c := range CapacityChecks() {
 		if c.Unit != "" {
 			able = append(able, c.ID)
@@ -133,7 +136,7 @@ func (d validator) checkThresholds(thresholds []Threshold) {
 		all := CapacityChecks()
 		i := slices.IndexFunc(all, func(c CapacityCheck) bool { return c.ID == t.Check })
 		switch {
-		case i < 0 && dnsLabel.MatchString(t.Check):
+		case i < 0 && dnsLabel.MatchString(t.Check): // a malformed name has already been reported
 			d.badThreshold(t, "name", fmt.Sprintf("there is no check %q", t.Check), suggest(t.Check, able))
 		case i >= 0:
 			d.checkThreshold(t, all[i], able)
@@ -141,6 +144,7 @@ func (d validator) checkThresholds(thresholds []Threshold) {
 	}
 }
 
+// checkThreshold validates the threshold block t of the check c. able lists the checks that have thresholds.
 func (d validator) checkThreshold(t Threshold, c CapacityCheck, able []string) {
 	switch {
 	case c.Unit == "":

@@ -8,6 +8,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file has the types of a loaded inventory. The field Where in each of them holds the positions of the block
+// and its attributes in the inventory files, for error messages.
+
 // Cluster is a complete inventory: variables are resolved, for_each blocks are expanded, and defaults are
 // filled in. Lists keep the order of the inventory: files by name, each from top to bottom.
 //
@@ -17,7 +20,7 @@ type Cluster struct {
 	Where       Where        `json:"-"`
 	Name        string       `json:"name"`
 	Kubernetes  string       `json:"kubernetes"` // version
-	Masters     []string     `json:"masters"`    // the complete list of masters; see ReadyToProvision
+	Masters     []string     `json:"masters"`    // names of all masters, to detect a missing file
 	PodCIDR     netip.Prefix `json:"pod_cidr"`
 	ServiceCIDR netip.Prefix `json:"service_cidr"`
 	API         API          `json:"api"`
@@ -46,8 +49,8 @@ type Cluster struct {
 	KubeMasters []Host    `json:"kube_masters"`
 	KubeNodes   []Host    `json:"kube_nodes"`
 
-	sources sources
-	assumed diag.Problems
+	sources sources       // the lines of the inventory files; see Quote
+	assumed diag.Problems // see Assumed
 }
 
 // API is how clients reach the API servers.
@@ -59,18 +62,21 @@ type API struct {
 
 // BigIP is an F5 BIG-IP with which the cluster exchanges routes.
 type BigIP struct {
-	Where       Where          `json:"-"`
-	Name        string         `json:"name"`
-	PeerAddress netip.Addr     `json:"peer_address"`
-	ASNumber    uint32         `json:"as_number"` // default: the cluster's own (iBGP)
-	Password    Secret         `json:"password,omitzero"`
-	NoPassword  bool           `json:"no_password,omitempty"` // removes the password from its sessions; otherwise an existing one stays
-	Manage      Manage         `json:"manage"`
-	Wait        Seconds        `json:"wait_seconds,omitempty"` // how long to wait for its BGP sessions, if it is configured manually
-	Accept      []netip.Prefix `json:"accept,omitempty"`       // routes that nodes accept from it
-	MaxPeers    int            `json:"max_peers,omitempty"`    // maximum number of BGP sessions; 0: unknown
-	MaxRoutes   int            `json:"max_routes,omitempty"`   // 0: unknown
-	SSH         SSH            `json:"ssh"`                    // with the defaults of the inventory
+	Where       Where      `json:"-"`
+	Name        string     `json:"name"`
+	PeerAddress netip.Addr `json:"peer_address"`
+	ASNumber    uint32     `json:"as_number"` // default: the cluster's own (iBGP)
+	Password    Secret     `json:"password,omitzero"`
+	// NoPassword removes the password from the BGP sessions. If neither it nor Password is set, an existing
+	// password stays.
+	NoPassword bool   `json:"no_password,omitempty"`
+	Manage     Manage `json:"manage"`
+	// Wait is how long apply waits for the BGP sessions of a manually configured BIG-IP.
+	Wait      Seconds        `json:"wait_seconds,omitempty"`
+	Accept    []netip.Prefix `json:"accept,omitempty"`     // routes that nodes accept from it
+	MaxPeers  int            `json:"max_peers,omitempty"`  // maximum number of BGP sessions; 0: unknown
+	MaxRoutes int            `json:"max_routes,omitempty"` // 0: unknown
+	SSH       SSH            `json:"ssh"`                  // with the defaults of the inventory
 }
 
 // Manage says how BGP on a BIG-IP is configured.
@@ -91,9 +97,10 @@ func (s Seconds) Duration() time.Duration { return time.Duration(s) * time.Secon
 
 // Capacity is the inventory's `capacity` block: what the cluster must be able to run.
 type Capacity struct {
-	Where    Where  `json:"-"`
-	Profile  string `json:"profile"`
-	Tolerate int    `json:"tolerate"` // failure domains that may be lost; Where.Written says whether the inventory sets it
+	Where   Where  `json:"-"`
+	Profile string `json:"profile"` // how large masters should be for the number of nodes: lean, standard or large
+	// Tolerate is how many failure domains may be lost at once. Where.Written says whether the inventory sets it.
+	Tolerate int `json:"tolerate"`
 	// Reservation is the model by which kubelets reserve CPU and memory for the system. With "" and
 	// "none" only the settings of the kubelet count.
 	Reservation string     `json:"reservation,omitempty"`
@@ -141,7 +148,7 @@ type Host struct {
 	Labels        map[string]string `json:"labels,omitempty"`
 	Taints        []Taint           `json:"taints,omitempty"` // default of a master: the control plane taint
 	SSH           SSH               `json:"ssh"`              // the cluster's settings, overridden by the host's
-	Kubelet       Kubelet           `json:"kubelet"`          // as with SSH
+	Kubelet       Kubelet           `json:"kubelet"`          // likewise
 }
 
 // Taint keeps pods that do not tolerate it off a host.

@@ -15,9 +15,9 @@ const (
 	CodeMissingAttribute   = "inventory-missing-attribute"
 	CodeWrongType          = "inventory-wrong-type"
 	CodeExpression         = "inventory-expression"
-	CodeSensitive          = "inventory-sensitive"
+	CodeSensitive          = "inventory-sensitive" // a secret value in an attribute that is shown
 	CodeEmpty              = "inventory-empty"
-	CodeChoice             = "inventory-choice"
+	CodeChoice             = "inventory-choice" // not one of the allowed words
 	CodeName               = "inventory-name"
 	CodeLabel              = "inventory-label"
 	CodeAddress            = "inventory-address"
@@ -36,9 +36,9 @@ const (
 	CodeSeveralClusters    = "inventory-several-clusters"
 	CodeNoCluster          = "inventory-no-cluster"
 	CodeNoMasters          = "inventory-no-masters"
-	CodeUnknownMaster      = "inventory-unknown-master"
-	CodeUnlistedMaster     = "inventory-unlisted-master"
-	CodeNotPinned          = "inventory-not-pinned"
+	CodeUnknownMaster      = "inventory-unknown-master"  // in cluster.masters, but without a kube_master block
+	CodeUnlistedMaster     = "inventory-unlisted-master" // a kube_master block that is not in cluster.masters
+	CodeNotPinned          = "inventory-not-pinned"      // the cluster block does not list its masters
 	CodeRouteReflectors    = "inventory-route-reflectors"
 	CodeWaiver             = "inventory-waiver" // unknown check or host, or the same waiver twice
 	CodeThreshold          = "inventory-threshold"
@@ -56,7 +56,7 @@ const (
 	CodeVariableType       = "inventory-variable-type"
 	CodeVariableUnset      = "inventory-variable-unset"
 	CodeUnknownVariable    = "inventory-unknown-variable"
-	CodeCircle             = "inventory-circle"
+	CodeCircle             = "inventory-circle" // locals that refer to each other in a cycle
 	CodeCertname           = "inventory-certname"
 	CodeFact               = "inventory-fact" // not the path of a fact
 )

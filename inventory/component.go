@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// Settings of SSH, of downloads and of the programs on the hosts.
+// This file has the inventory's settings for SSH, for downloads and for the programs on the hosts. The field Where
+// in each type holds the positions of the block and its attributes in the inventory files, for error messages.
 
 // SSH is how drover connects to a host. Empty fields are taken from ssh_config, then from ssh's
 // defaults, so that drover connects as `ssh HOST` does.
@@ -38,13 +39,13 @@ type Artifacts struct {
 	Mirror       string `json:"mirror,omitempty"`   // URL; serves https://HOST/PATH as MIRROR/HOST/PATH; empty: upstream
 	Registry     string `json:"registry,omitempty"` // host[:port], replaces all image registries; empty: upstream
 	RegistryHTTP bool   `json:"registry_http"`      // use plain HTTP
-	Lock         string `json:"lock"`               // file with more digests than those compiled in; may be missing
+	Lock         string `json:"lock"`               // optional file of download digests, beyond the built-in ones
 	Pull         Pull   `json:"pull"`
 	FanOut       bool   `json:"fan_out"` // hosts download programs from each other
 	FanOutPort   int    `json:"fan_out_port"`
 }
 
-// Pull says where artifacts are downloaded.
+// Pull says which machine downloads the programs: each host, or the one that runs drover.
 type Pull string
 
 // PullHosts: each host downloads what it needs. PullPush: drover downloads each file once and sends
@@ -71,9 +72,9 @@ type Etcd struct {
 type Containerd struct {
 	Where               Where  `json:"-"`
 	Version             string `json:"version"`
-	SystemdCgroup       bool   `json:"systemd_cgroup"` // must match the kubelet's cgroupDriver
-	RestrictOOMScoreAdj bool   `json:"restrict_oom_score_adj"`
-	Proxy               string `json:"proxy,omitempty"` // URL, for pulling images
+	SystemdCgroup       bool   `json:"systemd_cgroup"`         // must match the kubelet's cgroupDriver
+	RestrictOOMScoreAdj bool   `json:"restrict_oom_score_adj"` // for hosts where even root may not lower oom_score_adj
+	Proxy               string `json:"proxy,omitempty"`        // URL, for pulling images
 }
 
 // Kubelet is the Kubernetes agent on every host.

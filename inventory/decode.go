@@ -7,9 +7,14 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file decodes the inventory's blocks into a Cluster. Calls such as b.text("user", &dst) evaluate one
+// attribute, store its value, and report a problem if it is invalid. b.each visits nested blocks; first is false
+// for a duplicate, which is decoded into a throwaway value so that its problems are reported too.
+
 // apiServerPort is the port on which the API servers listen.
 const apiServerPort = 6443
 
+// The allowed ranges of numbers, each with the problem code for a value outside it.
 var (
 	asNumbers  = limits{1, math.MaxUint32 - 1, CodeASNumber} // RFC 7607 and 7300 reserve both ends
 	blockSizes = limits{20, 32, CodeBlockSize}
@@ -82,7 +87,8 @@ func decodeCluster(b *block, c *Cluster) {
 	})
 }
 
-// apiPort reports a port on which no API server listens.
+// apiPort rejects any port but apiServerPort, the only one that drover supports. 0 stands for an invalid value that
+// was already reported.
 func (b *block) apiPort(port int) {
 	if port == 0 || port == apiServerPort {
 		return

@@ -1,5 +1,9 @@
 package inventory
 
+// This file decodes the inventory's blocks for components and downloads. Calls such as b.version("version", &dst)
+// evaluate one attribute, store its value, and report a problem if it is invalid; b.flag reads a boolean. Where
+// keeps the block's position for later error messages.
+
 // decodeComponent decodes the blocks of the programs that hosts run.
 func decodeComponent(b *block, c *Cluster) {
 	switch b.spec.kind {
@@ -53,6 +57,7 @@ func decodeKubelet(b *block, k *Kubelet) {
 	number(b, "max_pods", &k.MaxPods, podCounts)
 	b.settings("config", &k.Config)
 	b.args("extra_args", &k.ExtraArgs)
+	// The pod limit may only be set with max_pods; modelled reports the other ways to set it.
 	if _, twice := k.Config["maxPods"]; twice {
 		b.modelled("config", "maxPods", "max_pods")
 	}

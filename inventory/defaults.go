@@ -43,12 +43,13 @@ func defaults(s sources) *Cluster {
 	}
 }
 
-// fill sets the defaults that depend on other values, such as settings of hosts and BIG-IPs that
-// default to those of the cluster.
+// fill sets the defaults that depend on other values, such as settings of hosts and BIG-IPs that default to those
+// of the cluster. Where.Written reports whether the inventory sets an attribute itself.
 func (d *decoder) fill(c *Cluster) {
 	if c.Where.Block.File == "" { // there is no cluster block; problems need a position
 		c.Where.Block = d.start
 	}
+	// Problems with an omitted block are reported at the cluster block.
 	for _, w := range c.wheres() {
 		if w.Block.File == "" {
 			w.Block = c.Where.Block
@@ -79,8 +80,8 @@ func (d *decoder) fill(c *Cluster) {
 			}
 		}
 	}
-	// With fewer than three masters, no master may fail. With three or more, one may fail unless
-	// the inventory says otherwise.
+	// Tolerate is how many failure domains may be lost. It defaults to 1 with three masters or more; with fewer,
+	// etcd cannot lose a member.
 	if !c.Capacity.Where.Written("tolerate") && len(c.KubeMasters) >= 3 {
 		c.Capacity.Tolerate = 1
 	}
@@ -99,7 +100,7 @@ func (c *Cluster) wheres() []*Where {
 func (s SSH) inherit(all SSH) SSH {
 	merged := all
 	merged.Where = s.Where.inherit(all.Where)
-	merged.Address, merged.HostKey = s.Address, s.HostKey
+	merged.Address, merged.HostKey = s.Address, s.HostKey // these identify one machine, and are never inherited
 	for name, take := range map[string]func(){
 		"user":            func() { merged.User = s.User },
 		"become":          func() { merged.Become = s.Become },

@@ -8,8 +8,9 @@ type Effect struct {
 	Restarts []string // the systemd services and pod workloads that a change restarts
 }
 
-// Effects returns the effect of each attribute by its path: "cluster.api.port" is the attribute
-// port of the block api in the block cluster.
+// Effects returns the effect of each attribute of the inventory, as the grammar documents it. A test compares that
+// with what drover really restarts. The keys are paths: "cluster.api.port" is the attribute port of the block api
+// in the block cluster.
 func Effects() map[string]Effect {
 	all := map[string]Effect{}
 	var walk func(in string, s blockSpec)

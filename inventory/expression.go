@@ -10,7 +10,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// expression reports that an attribute cannot be evaluated. The message is HCL's.
+// expression reports that the attribute spec cannot be evaluated. It turns HCL's diagnostics into problems, and
+// rewords those about unknown names and failed functions.
 func (b *values) expression(spec attrSpec, at diag.Range, diags hcl.Diagnostics) {
 	for _, h := range diags {
 		if h.Severity != hcl.DiagError {
@@ -26,7 +27,7 @@ func (b *values) expression(spec attrSpec, at diag.Range, diags hcl.Diagnostics)
 		}
 		call, isCall := hcl.DiagnosticExtra[hclsyntax.FunctionCallDiagExtra](h)
 		unknown, isUnknown := hcl.DiagnosticExtra[hclsyntax.FunctionCallUnknownDiagExtra](h)
-		failed := ""
+		failed := "" // the function that returned an error, if any
 		switch {
 		case isUnknown:
 			p.Summary, p.Detail = fmt.Sprintf("%s: there is no function %q", spec.name, unknown.CalledFunctionName()), ""
@@ -46,7 +47,8 @@ func (b *values) expression(spec attrSpec, at diag.Range, diags hcl.Diagnostics)
 	}
 }
 
-// reference replaces HCL's message about an unknown name in an expression.
+// reference rewrites p if h is about an unknown name in an expression: an undeclared var.NAME or local.NAME, each
+// without for_each, or a bare word.
 func (b *values) reference(p *diag.Problem, spec attrSpec, h *hcl.Diagnostic) {
 	var t hcl.Traversal
 	if e, ok := h.Expression.(*hclsyntax.ScopeTraversalExpr); ok {
@@ -84,15 +86,17 @@ func (b *values) reference(p *diag.Problem, spec attrSpec, h *hcl.Diagnostic) {
 	}
 }
 
+// isUnknownName reports whether h is about an undefined name. HCL has no error codes, so this compares the message.
 func isUnknownName(h *hcl.Diagnostic) bool {
 	return h.Summary == "Variables not allowed" || h.Summary == "Unknown variable"
 }
 
+// secretSource matches a call of a function that returns a sensitive value.
 var secretSource = regexp.MustCompile(`\b(file|env|sensitive)\(`)
 
-// mayQuoteSecret reports whether the error of a failed expression may quote a secret. HCL marks sensitive
-// values, but not the errors about them. Only the error of a single file() or env() is safe: it
-// names the file or variable that was not found.
+// mayQuoteSecret reports whether the error of a failed expression may quote a secret. HCL marks sensitive values,
+// but not the errors about them. Only the error of a single file() or env() is safe: it names the file or variable
+// that was not found. failed is the function that returned the error, or "".
 func (b *values) mayQuoteSecret(spec attrSpec, failed string) bool {
 	expr := b.attrs[spec.name].Expr
 	for _, t := range expr.Variables() {

@@ -11,7 +11,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// This file parses attributes that hold URLs, host names, SSH host keys and taints.
+// This file parses attributes that hold URLs, host names, SSH host keys and taints. Each method reads the attribute
+// called name into *dst, and reports a problem if the value is invalid.
 
 // url reads the URL of a web server, with or without a path.
 func (b *formats) url(name string, dst *string) {
@@ -58,6 +59,7 @@ func (b *formats) registry(name string, dst *string) {
 	})
 }
 
+// isRegistry reports whether s is HOST or HOST:PORT.
 func isRegistry(s string) bool { return isHost(s) || isEndpoint(s) }
 
 func isHost(s string) bool {
@@ -76,14 +78,14 @@ func (b *formats) hostName(name string, dst *string) {
 
 var userName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
-// jump reads [user@]host[:port].
+// jump reads an SSH jump host: [user@]host[:port].
 func (b *formats) jump(name string, dst *string) {
 	if !b.text(name, dst) {
 		return
 	}
 	user, rest, hasUser := strings.Cut(*dst, "@")
 	if !hasUser {
-		user, rest = "root", *dst
+		user, rest = "root", *dst // any valid name, only to pass the check below
 	}
 	if !userName.MatchString(user) || !isRegistry(rest) {
 		b.badEndpoint(name, *dst, "[user@]host[:port]")
@@ -149,6 +151,7 @@ func (b *formats) taints(name string, dst *[]Taint) {
 	}
 }
 
+// parseTaint parses KEY[=VALUE]:EFFECT. If text is invalid, fix says how to correct it; otherwise fix is empty.
 func parseTaint(text string) (t Taint, fix string) {
 	effects := []string{"NoSchedule", "PreferNoSchedule", "NoExecute"}
 	left, effect, ok := strings.Cut(text, ":")

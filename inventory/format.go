@@ -16,8 +16,8 @@ func Files(paths ...string) ([]string, diag.Problems) {
 	return d.list(paths), d.problems
 }
 
-// Format returns a file's text before and after formatting. JSON files and files that do not parse
-// stay as they are.
+// Format reads an inventory file and returns its text before and after HCL's canonical formatting. It writes
+// nothing. JSON files and files that do not parse stay as they are.
 func Format(name string) (before, after []byte, problems diag.Problems) {
 	d := newDecoder()
 	src, err := readFile(name)
@@ -39,7 +39,7 @@ func Format(name string) (before, after []byte, problems diag.Problems) {
 	return src, hclwrite.Format(src), nil
 }
 
-// Layout formats text as an inventory. The text does not have to parse.
+// Layout applies HCL's canonical formatting to text, which does not have to parse.
 func Layout(text []byte) []byte { return hclwrite.Format(text) }
 
 // Quote returns text as an HCL string, with quotes.

@@ -16,9 +16,12 @@ import (
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 )
 
+// This file has the functions that expressions in an inventory can call, such as file() and cidrhost().
+
 // mark is a label on a cty value. Every value that is computed from it has the label too.
 type mark string
 
+// sensitive marks a secret value. Only attributes that hold passwords accept such a value.
 const sensitive mark = "sensitive"
 
 // scope is what an expression can refer to: functions, and the variables var, local and each. Each
@@ -82,6 +85,7 @@ func functionFix(name string) string {
 	return ""
 }
 
+// stringFunc returns an HCL function from one string to a string.
 func stringFunc(param string, impl func(string) (cty.Value, error)) function.Function {
 	return function.New(&function.Spec{
 		Params: []function.Parameter{{Name: param, Type: cty.String}},
@@ -90,6 +94,8 @@ func stringFunc(param string, impl func(string) (cty.Value, error)) function.Fun
 	})
 }
 
+// fileFunc implements file(), which reads a file relative to dir. The content may be a password, so it is
+// sensitive.
 func fileFunc(dir string) function.Function {
 	return stringFunc("path", func(path string) (cty.Value, error) {
 		if !filepath.IsAbs(path) {
@@ -103,6 +109,7 @@ func fileFunc(dir string) function.Function {
 	})
 }
 
+// envFunc implements env(), which reads an environment variable. The value may be a password, so it is sensitive.
 func envFunc() function.Function {
 	return stringFunc("name", func(name string) (cty.Value, error) {
 		v, ok := os.LookupEnv(name)
@@ -132,6 +139,7 @@ func nonsensitiveFunc() function.Function {
 	})
 }
 
+// hugeWidth matches a format verb with a width or precision of four or more digits.
 var hugeWidth = regexp.MustCompile(`%[^a-zA-Z%]*[0-9]{4}`)
 
 // formatFunc is the standard format function with a limit on field widths: a huge width could exhaust memory.
@@ -180,6 +188,8 @@ func cidrSubnetFunc() function.Function {
 	})
 }
 
+// networkFunc returns an HCL function that takes an IPv4 network, followed by a whole number for each name in
+// params.
 func networkFunc(params []string, impl func(netip.Prefix, []int64) (string, error)) function.Function {
 	spec := &function.Spec{
 		Params: []function.Parameter{{Name: "network", Type: cty.String}},

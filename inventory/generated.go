@@ -12,6 +12,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
+// This file writes and reads the inventory file of hosts that `drover inventory import puppetdb` generates.
+
 // generatedMark begins the first line of a file that drover writes. The SHA-256 digest of the rest
 // of the file follows, so that edits are detected.
 const generatedMark = "# written by drover, sha256:"
@@ -98,6 +100,7 @@ func ReadGenerated(name string, src []byte) ([]Host, error) {
 	if sum != digest(rest) {
 		return nil, &NotGeneratedError{File: name, Edited: true}
 	}
+	// Load src as an inventory of its own. LoadPart accepts that it has no cluster block.
 	c, problems := Options{Instead: map[string][]byte{name: src}}.LoadPart(name)
 	if c == nil {
 		return nil, problems

@@ -5,9 +5,13 @@ import (
 	"strings"
 )
 
-// The grammar of the inventory: all blocks and attributes, here and in grammar_components.go. The
-// help texts make up the reference in the guide.
+// The grammar of the inventory: all blocks and attributes, here and in grammar_components.go. The help texts make
+// up the reference in the guide. A block is named if it has a label (label is an example), several if it may
+// repeat, and free if it takes attributes of any name. For an attribute, unset says what applies if it is omitted,
+// with is another line that its example needs, fixed means that it cannot change once the cluster exists, and
+// restarts lists the services that a change restarts.
 
+// rootSpec is the top level of an inventory file.
 var rootSpec = blockSpec{blocks: []blockSpec{
 	variableSpec, localsSpec,
 	clusterSpec, sshSpec, artifactsSpec,
@@ -262,6 +266,7 @@ var puppetSpec = blockSpec{
 	},
 }
 
+// hostSpec returns the grammar of a kube_master or kube_node block.
 func hostSpec(r Role) blockSpec {
 	return blockSpec{
 		kind: string(r), named: true, label: strings.ReplaceAll(string(r), "_", "-") + "-1", several: true,

@@ -1,7 +1,11 @@
 package inventory
 
-// The grammar of the programs on the hosts.
+// The grammar of the inventory's blocks for the programs on the hosts. The help texts make up the reference in the
+// guide. For an attribute, unset says what applies if it is omitted, with is another line that its example needs,
+// fixed means that it cannot change once the cluster exists, and restarts lists the services that a change
+// restarts.
 
+// configAttr is the attribute that overrides fields of a program's configuration file.
 func configAttr(example, help, restarts string) attrSpec {
 	return attrSpec{name: "config", example: example, unset: "none", help: help, restarts: restarts}
 }
@@ -13,6 +17,8 @@ func extraArgsAttr(program string) attrSpec {
 		help: "Flags of " + program + ", without their dashes. Flags that drover relies on are refused."}
 }
 
+// componentSpec returns the block of a component with a version attribute, followed by the attributes in more.
+// version is an example value, and restarts lists the services that a new version restarts.
 func componentSpec(kind, help, version, restarts string, more ...attrSpec) blockSpec {
 	return blockSpec{kind: kind, help: help, attrs: append([]attrSpec{{
 		name: "version", example: version, help: "The version to install.", restarts: restarts,

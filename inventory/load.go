@@ -38,6 +38,7 @@ func (o Options) Load(paths ...string) (*Cluster, diag.Problems) {
 	return newDecoder().loadPaths(o, paths)
 }
 
+// loadPaths reads the files that paths stand for and loads them. o.Instead can replace, add or hide files.
 func (d *decoder) loadPaths(o Options, paths []string) (*Cluster, diag.Problems) {
 	var files []file
 	for _, name := range o.withInstead(d.list(paths), paths) {
@@ -51,6 +52,8 @@ func (d *decoder) loadPaths(o Options, paths []string) (*Cluster, diag.Problems)
 	return d.load(o, files)
 }
 
+// load parses the files, evaluates variables and locals, decodes the blocks, and validates the result. It continues
+// after a mistake, so that all problems are reported at once.
 func (d *decoder) load(o Options, files []file) (*Cluster, diag.Problems) {
 	if len(files) > 0 {
 		d.start = diag.Range{File: files[0].name, Start: diag.Pos{Line: 1, Column: 1}, End: diag.Pos{Line: 1, Column: 1}}
@@ -62,12 +65,12 @@ func (d *decoder) load(o Options, files []file) (*Cluster, diag.Problems) {
 		d.blocks(f.withVariables(map[string]cty.Value{"var": object(vars), "local": object(locals)}))
 	}
 	if len(files) > 0 {
-		d.checkSettings(d.cluster)
-		d.fill(d.cluster)
+		d.checkSettings(d.cluster) // flags and configuration for etcd and Kubernetes
+		d.fill(d.cluster)          // defaults that depend on other values
 		validator{d}.validate()
 	}
-	d.dropRepeated()
-	d.dropPartial()
+	d.dropRepeated() // the same problem in several elements of a for_each
+	d.dropPartial()  // for LoadPart: problems that only an incomplete inventory causes
 	d.problems.Sort()
 	d.sources.quote(d.problems)
 	if d.problems.HasErrors() {
@@ -164,6 +167,8 @@ func isInventory(name string) bool {
 	return !strings.HasPrefix(name, ".") && (strings.HasSuffix(name, ".hcl") || strings.HasSuffix(name, ".hcl.json"))
 }
 
+// unreadable reports a file that cannot be read. It marks the inventory as incomplete, so that the blocks in that
+// file are not reported as missing too.
 func (d *decoder) unreadable(name string, err error) {
 	d.incomplete = true
 	reason := err.Error()

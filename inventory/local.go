@@ -33,11 +33,14 @@ func (d *decoder) locals(files []*block, vars map[string]cty.Value) map[string]c
 	return l.values
 }
 
+// localExpr is where a local is defined: its locals block, and the position of its name.
 type localExpr struct {
 	block *block
 	at    diag.Range
 }
 
+// locals is the state of the evaluation: the values of the variables, the definitions of all locals (exprs), and
+// the values of those that have been evaluated.
 type locals struct {
 	d      *decoder
 	vars   map[string]cty.Value
@@ -82,6 +85,8 @@ func (l *locals) resolve(name string, path []string) {
 	})
 	v, ok := b.evaluate(name)
 	if !ok {
+		// noValue marks a local whose error was reported, so that its uses cause no further errors. evaluate also
+		// fails for null, which does not count as written; such a local is null.
 		v = noValue
 		if !b.where.Written(name) {
 			v = cty.NullVal(cty.DynamicPseudoType)

@@ -8,6 +8,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file validates the lists of host names in an inventory: cluster.masters and Calico's route reflectors.
+
 // ReadyToProvision returns a problem if the cluster block does not list its masters. Without the list, a
 // missing inventory file would go unnoticed, and drover could create a second cluster from the remaining
 // masters. Load does not require the list because drover-lab, which only creates machines, does not need it.
@@ -34,7 +36,7 @@ func (c *Cluster) ReadyToProvision() diag.Problems {
 	return ps
 }
 
-// checkPinned compares cluster.masters with the kube_master blocks.
+// checkPinned checks that the list cluster.masters names exactly the kube_master blocks.
 func (d validator) checkPinned(c *Cluster) {
 	if len(c.Masters) == 0 {
 		return
@@ -57,6 +59,7 @@ func (d validator) checkPinned(c *Cluster) {
 		} else if h, _ := c.Host(name); h.Role != RoleMaster {
 			near := nearest(name, unlisted)
 			meant[near] = true
+			// If part of the inventory could not be read, the block may be there: report only a likely misspelling.
 			if near != "" || !d.incomplete {
 				d.unknownMaster(c, name, near, at)
 			}
@@ -74,6 +77,7 @@ func (d validator) checkPinned(c *Cluster) {
 	}
 }
 
+// unknownMaster reports a name in cluster.masters that has no kube_master block. near is a similar name, or "".
 func (d validator) unknownMaster(c *Cluster, name, near string, at diag.Range) {
 	p := diag.Problem{
 		Code: CodeUnknownMaster, At: &at,

@@ -8,6 +8,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file parses attributes that hold IPv4 addresses and networks. Each method reads the attribute called name
+// into *dst, and reports a problem if the value is invalid.
+
 // address reads the IPv4 address of a machine.
 func (b *formats) address(name string, dst *netip.Addr) {
 	var text string
@@ -43,7 +46,7 @@ func (b *formats) cidr(name string, dst *netip.Prefix) {
 	var text string
 	if b.text(name, &text) {
 		*dst = b.asCIDR(name, text, b.where.At(name))
-	} else if b.where.Written(name) {
+	} else if b.where.Written(name) { // set, but invalid: drop the default, so that later checks skip it
 		*dst = netip.Prefix{}
 	}
 }
@@ -61,6 +64,7 @@ func (b *formats) cidrs(name string, dst *[]netip.Prefix) {
 	}
 }
 
+// asCIDR parses an IPv4 network. If text is invalid, it reports a problem and returns the zero Prefix.
 func (b *formats) asCIDR(name, text string, at diag.Range) netip.Prefix {
 	prefix, err := netip.ParsePrefix(text)
 	switch {

@@ -8,6 +8,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file loads inventories that are incomplete, or whose files are replaced in memory (Options.Instead). Shell
+// completion needs the first; the commands that generate inventory files use both.
+
 // LoadPart is like Load, but accepts an incomplete inventory: it does not report missing hosts or a missing
 // cluster block.
 func (o Options) LoadPart(paths ...string) (*Cluster, diag.Problems) {
@@ -69,6 +72,7 @@ func (o Options) withInstead(names, paths []string) []string {
 	return all
 }
 
+// readFile returns the content of a file from Options.Instead, or else from disk.
 func (o Options) readFile(name string) ([]byte, error) {
 	src, ok := o.instead(name)
 	switch {

@@ -7,6 +7,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file has the inventory's settings for preflight, the checks of hosts that precede an installation, and
+// validates waivers.
+
 // Preflight holds the preflight block, which lists the failed host checks that the operator accepts.
 type Preflight struct {
 	Where   Where    `json:"-"`
@@ -73,10 +76,11 @@ func decodeWaiver(b *block) Waiver {
 	return w
 }
 
-// checkWaivers reports waivers for unknown checks and hosts. A misspelt one would have no effect,
-// which the operator would notice only when the check fails.
+// checkWaivers reports waivers for unknown checks and hosts. A misspelt waiver would have no effect, which the
+// operator would notice only when the check fails.
 func (d validator) checkWaivers(waivers []Waiver, checks, hosts []string) {
 	for i, w := range waivers {
+		// A name that is no DNS label has already been reported.
 		if !slices.Contains(checks, w.Check) && dnsLabel.MatchString(w.Check) {
 			d.report(diag.Problem{
 				Code: CodeWaiver, At: w.Where.At("name").Ptr(),
@@ -84,6 +88,7 @@ func (d validator) checkWaivers(waivers []Waiver, checks, hosts []string) {
 			})
 		}
 		for j, name := range w.Hosts {
+			// If part of the inventory could not be read, the host may be there: report only a likely misspelling.
 			if near := nearest(name, hosts); !slices.Contains(hosts, name) && (near != "" || !d.incomplete) {
 				d.report(diag.Problem{
 					Code: CodeWaiver, At: w.Where.AtElement("hosts", j).Ptr(),
@@ -95,7 +100,8 @@ func (d validator) checkWaivers(waivers []Waiver, checks, hosts []string) {
 	}
 }
 
-// checkDuplicateWaiver reports a second waiver for the same check and host. Its reason would never be shown.
+// checkDuplicateWaiver reports w if an earlier waiver covers the same check and host. The reason of w would never
+// be shown.
 func (d validator) checkDuplicateWaiver(w Waiver, before []Waiver) {
 	for _, b := range before {
 		shared := slices.ContainsFunc(w.Hosts, func(h string) bool { return slices.Contains(b.Hosts, h) })

@@ -1,8 +1,8 @@
 package inventory
 
-// Puppet is how drover handles the Puppet agents on hosts that it changes.
+// Puppet is the inventory's puppet block: how drover handles the Puppet agents on hosts that it changes.
 type Puppet struct {
-	Where Where `json:"-"`
+	Where Where `json:"-"` // position of the block in the inventory
 	// Disable says whether drover disables a host's agent while it changes that host.
 	Disable bool `json:"disable"`
 	// Wait is how long drover waits for a running agent to finish.

@@ -19,16 +19,17 @@ type PuppetDB struct {
 	Key  string `json:"key,omitempty"`
 	CA   string `json:"ca,omitempty"`
 
-	Cluster    string `json:"cluster"` // value of pp_cluster in the hosts' certificates
-	MasterRole string `json:"master_role"`
-	NodeRole   string `json:"node_role"`
-	// Name says which name hosts get in the inventory.
-	Name          PuppetName `json:"name"`
-	Address       string     `json:"address"`                  // path of a fact
-	FailureDomain string     `json:"failure_domain,omitempty"` // path of a fact or extension; empty: pp_zone, then pp_datacenter
-	MaxAge        Seconds    `json:"max_age_seconds"`          // older facts are ignored
-	HostKeys      bool       `json:"host_keys"`                // read host keys from the ssh fact at each run
-	Ignore        []string   `json:"ignore,omitempty"`         // certnames of hosts that the import leaves out
+	Cluster    string `json:"cluster"`     // value of pp_cluster in the hosts' certificates
+	MasterRole string `json:"master_role"` // value of pp_role in the certificates of masters
+	NodeRole   string `json:"node_role"`   // and in those of nodes
+	// Name says what imported hosts are named after.
+	Name    PuppetName `json:"name"`
+	Address string     `json:"address"` // path of the fact with a host's address
+	// FailureDomain is the path of a fact or of a certificate extension. Empty: pp_zone, then pp_datacenter.
+	FailureDomain string   `json:"failure_domain,omitempty"`
+	MaxAge        Seconds  `json:"max_age_seconds"`  // older facts are ignored
+	HostKeys      bool     `json:"host_keys"`        // read host keys from the ssh fact at each run
+	Ignore        []string `json:"ignore,omitempty"` // certnames of hosts that the import leaves out
 }
 
 // PuppetName is the source of a host's name.
@@ -53,8 +54,8 @@ var (
 	factPath = regexp.MustCompile(`^(facts|trusted\.extensions)(\.[A-Za-z0-9_-]+)+$`)
 )
 
-// factAges limits MaxAge. Agents run every half hour, so a shorter age than the minimum would
-// reject most facts. A longer age than the maximum would accept hosts that no longer exist.
+// factAges is the allowed range of MaxAge, in seconds. Puppet agents run every half hour, so a very short age would
+// reject most facts. A very long one would accept hosts that no longer exist.
 var factAges = span{60, 7 * 24 * 60 * 60}
 
 func decodePuppetDB(b *block, p *PuppetDB) {

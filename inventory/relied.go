@@ -40,8 +40,8 @@ var reservedFlags = map[string]map[string]string{
 	kubeProxySpec.kind: {"config": "write the settings in config", "hostname-override": "give the block the name that the node should have", "kubeconfig": ""},
 }
 
-// reserved reports whether flag is in reservedFlags, and if so records a problem. name is the attribute that
-// sets the flag.
+// reserved reports whether flag is in reservedFlags, and if so records a problem. name is the attribute that sets
+// the flag, such as extra_args.
 func (b *values) reserved(name, flag string, at diag.Range) bool {
 	fix, is := reservedFlags[b.spec.kind][flag]
 	if !is {

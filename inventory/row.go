@@ -10,6 +10,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file expands for_each, with which one kube_master or kube_node block describes many hosts.
+
 // maxRows is the largest number of rows of a for_each: twice the hosts of the largest cluster that
 // Kubernetes is tested with.
 const maxRows = 10_000
@@ -39,14 +41,14 @@ func (b *block) rows(do func(row *block)) {
 		b.d.incomplete = true
 		return
 	}
-	b.d.rows = true
+	b.d.rows = true // makes report note the positions for dropRepeated
 	for _, r := range list {
 		do(b.row(r))
 	}
 	b.d.rows = false
 }
 
-// row returns the block with the variables of one row.
+// row returns a copy of the block for one row, with the variable each and the row's own name.
 func (b *block) row(r row) *block {
 	vars := maps.Clone(b.scope.eval.Variables)
 	vars["each"] = cty.ObjectVal(map[string]cty.Value{"key": cty.StringVal(r.key), "value": r.value})
@@ -54,6 +56,8 @@ func (b *block) row(r row) *block {
 	one.where.Attrs = maps.Clone(b.where.Attrs)
 	one.name = b.name + "-" + r.key
 	if _, ok := b.attrs["name"]; ok {
+		// The block's label and the attribute name share this key. Remove the label's position, so that Written
+		// tells an invalid name from a null one.
 		label := one.where.Attrs["name"]
 		delete(one.where.Attrs, "name")
 		var name string
@@ -136,8 +140,8 @@ func (b *block) badForEach(at diag.Range, summary, fix string) {
 	b.d.report(diag.Problem{Code: CodeForEach, At: &at, Summary: summary, Fix: fix})
 }
 
-// dropRepeated drops the problems that the rows of a for_each repeat. Only the one of the first row
-// stays.
+// dropRepeated keeps only the first of the problems with the same code and position in a for_each block. All rows
+// share the block's text, so one mistake would otherwise be reported for every row.
 func (d *decoder) dropRepeated() {
 	for _, p := range d.cluster.machines() {
 		if d.repeated[p.where.Block] {

@@ -8,8 +8,9 @@ import (
 
 // The types of the grammar in grammar.go.
 
+// blockSpec describes a kind of block of the inventory: its attributes and its nested blocks.
 type blockSpec struct {
-	kind    string
+	kind    string // the block's type, such as "cluster"; empty for the top level of a file
 	help    string // one or two sentences for the reference
 	named   bool   // has one label: its name
 	label   string // an example name
@@ -19,9 +20,10 @@ type blockSpec struct {
 	blocks  []blockSpec
 }
 
+// attrSpec describes an attribute of a block.
 type attrSpec struct {
 	name     string
-	example  string // a value in HCL; also shown in fixes
+	example  string // a value in HCL; also shown in the advice of error messages
 	required bool
 	secret   bool // may have a sensitive value, and is never shown
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 )
 
+// redacted is the placeholder that is printed instead of a secret.
 const redacted = "(sensitive)"
 
 // Secret is a string that is never printed by accident: every way to print or encode it gives a

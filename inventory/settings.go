@@ -12,9 +12,12 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file reads booleans, and the attributes that the inventory passes on to programs: config (fields of a
+// configuration file) and extra_args (command-line flags). The parameter name is the attribute to read.
+
 var flagName = regexp.MustCompile(`^[a-z0-9][A-Za-z0-9-]*$`)
 
-// flag reads true or false.
+// flag reads a boolean attribute. It has nothing to do with command-line flags; see args for those.
 func (b *values) flag(name string, dst *bool) {
 	v, ok := b.value(name)
 	if !ok {
@@ -57,7 +60,8 @@ func (b *values) settings(name string, dst *Settings) {
 	*dst = s
 }
 
-// plain converts a value to the Go type that JSON would give.
+// plain converts an HCL value to a string, bool, int64, float64, map or slice. It reports nulls. what names the
+// value in messages.
 func (b *values) plain(what string, v cty.Value, at diag.Range) (any, bool) {
 	t := v.Type()
 	switch {
@@ -95,7 +99,7 @@ func (b *values) plain(what string, v cty.Value, at diag.Range) (any, bool) {
 	}
 }
 
-// args reads flags. A value is a string, a number, true or false, or a list of those.
+// args reads a map of command-line flags. A value is a string, a number, true or false, or a list of those.
 func (b *values) args(name string, dst *Args) {
 	values, ok := b.entries(name)
 	if !ok {
@@ -108,7 +112,7 @@ func (b *values) args(name string, dst *Args) {
 			b.badFlag(name, key, at)
 			continue
 		}
-		if b.reserved(name, key, at) {
+		if b.reserved(name, key, at) { // drover sets this flag itself; a problem was reported
 			continue
 		}
 		list := []cty.Value{values[key]}
@@ -145,6 +149,7 @@ func (b *values) badFlag(name, key string, at diag.Range) {
 	})
 }
 
+// flagText formats a string, boolean or number for the command line. It returns false for other values.
 func flagText(v cty.Value) (string, bool) {
 	switch {
 	case v.IsNull():

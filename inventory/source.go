@@ -8,15 +8,15 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// sources has the lines of the inventory files, to show them with problems. Lines with a secret are
-// empty. Whole lines are removed because that needs no parser and works in files that do not parse.
+// sources has the lines of the inventory files by file name, so that problems can quote them. Lines with a secret
+// are empty. Whole lines are removed because that needs no parser and works in files that do not parse.
 type sources map[string][]string
 
 // secretWords are a fast pre-check for secretName: a line can only match if it contains one of them.
 var secretWords = []string{"passw", "passphrase", "secret", "token", "sensitive"}
 
-// Secrets are found by attribute name, so that misspelt and misplaced passwords are hidden as well.
-// References to a secret may be shown.
+// Secrets are found by attribute name (secretName), so that misspelt and misplaced passwords are hidden as well. A
+// value that only refers to a secret, such as file("…") or var.NAME, may be shown (reference).
 var (
 	secretName = regexp.MustCompile(`(?i)[a-z_-]*(passw|passphrase|secret|token)[a-z_-]*"?\s*[=:]|\bsensitive\(`)
 	reference  = regexp.MustCompile(`^\s*("\$\{)?((file|env)\("|(var|local|each)\.)`)
@@ -26,11 +26,12 @@ var (
 	variableDefault   = regexp.MustCompile(`\bdefault"?\s*[=:]`)
 )
 
+// add stores the lines of a file, without those that hold secrets.
 func (s sources) add(f file) {
 	lines := strings.Split(string(f.src), "\n")
 	s[f.name] = lines
-	// Hide the default of a sensitive variable before the file is parsed. The defaults of other
-	// variables in the file are hidden as well.
+	// Hide the default of a sensitive variable before the file is parsed: renamed to "secret", it is cleared by the
+	// next loop. The defaults of other variables in the file are hidden as well.
 	if strings.Contains(string(f.src), "sensitive") && sensitiveVariable.Match(f.src) {
 		for i, l := range lines {
 			if variableDefault.MatchString(l) {
@@ -70,6 +71,7 @@ func secretLines(lines []string) int {
 	return n
 }
 
+// untilMarker returns the number of lines of a heredoc, up to and including its end marker.
 func untilMarker(lines []string, marker string) int {
 	for i, l := range lines {
 		if i > 0 && strings.TrimSpace(l) == marker {
@@ -99,6 +101,7 @@ func (s sources) line(r diag.Range) string {
 	return lines[r.Start.Line-1]
 }
 
+// quote sets the source line of each problem that has a position.
 func (s sources) quote(ps diag.Problems) {
 	for i, p := range ps {
 		if p.At != nil && p.Source == "" {

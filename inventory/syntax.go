@@ -45,8 +45,10 @@ func (d *decoder) syntax(diags hcl.Diagnostics, name string) {
 	}
 }
 
+// hclPlace matches a range in HCL's messages, such as ":3,5-12". fromHCL shortens it to ":3:5".
 var hclPlace = regexp.MustCompile(`:([0-9]+),([0-9]+)-[0-9,]+`)
 
+// fromHCL converts a diagnostic of HCL to a problem with a code and a fix.
 func (d *decoder) fromHCL(h *hcl.Diagnostic, at diag.Range) diag.Problem {
 	p := diag.Problem{
 		Code: CodeSyntax, At: &at,
@@ -72,8 +74,8 @@ func (d *decoder) fromHCL(h *hcl.Diagnostic, at diag.Range) diag.Problem {
 // deeper nesting, which would end the process.
 const maxNesting = 1000
 
-// nesting returns where a file is nested too deeply. It counts characters, not tokens: brackets,
-// prefix operators and conditions. The count is an estimate.
+// nesting returns where a file is nested too deeply. It runs before the parser, so it estimates the depth from
+// characters: open brackets, consecutive prefix operators (! and -), and the ? of conditional expressions.
 func nesting(f file) (at diag.Range, deep bool) {
 	brackets, prefixes, conditions := 0, 0, 0
 	line, start := 1, 0

@@ -14,7 +14,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Strings with a format of their own.
+// This file parses attributes whose strings have a format of their own: names, labels, versions, endpoints, paths,
+// quantities, durations and dates. Each method of formats reads the attribute called name into *dst, and reports a
+// problem if the value is invalid.
 
 var (
 	dnsLabel   = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
@@ -161,6 +163,7 @@ func (b *formats) memory(name string, dst *Bytes) {
 	}
 }
 
+// quantity reads a Kubernetes quantity. units maps each allowed suffix to its factor.
 func (b *formats) quantity(name string, units map[string]int64) (int64, bool) {
 	var text string
 	if !b.text(name, &text) {
@@ -185,7 +188,7 @@ type span struct{ min, max Seconds }
 func (b *formats) duration(name string, dst *Seconds, l span) {
 	var text string
 	if !b.text(name, &text) {
-		if b.where.Written(name) {
+		if b.where.Written(name) { // set, but invalid: drop the default
 			*dst = 0
 		}
 		return
@@ -221,7 +224,7 @@ func (d Date) Over(now time.Time) bool {
 	return err == nil && !now.Before(day.AddDate(0, 0, 1).Add(12*time.Hour)) // the day ends last in UTC-12
 }
 
-// date reads a day.
+// date reads a day as YYYY-MM-DD. It does nothing if this kind of block has no such attribute.
 func (b *formats) date(name string, dst *Date) {
 	var text string
 	if _, known := b.spec.attr(name); !known || !b.text(name, &text) {

@@ -29,7 +29,7 @@ func (d *decoder) checkSettings(c *Cluster) {
 	}
 }
 
-// settingsChecker reports each problem once, even if several rows of a for_each have it.
+// settingsChecker reports each problem once, even if several hosts of a for_each block have it.
 type settingsChecker struct {
 	d        *decoder
 	reported map[string]bool
@@ -39,6 +39,8 @@ type settingsChecker struct {
 	written bool
 }
 
+// program checks the flags and the configuration of one program against those that drover has on record for it. w
+// holds their positions in the inventory.
 func (s settingsChecker) program(name, version string, w Where, flags Args, config Settings) {
 	if version == "" || len(flags)+len(config) == 0 { // an invalid version is reported elsewhere
 		return
@@ -46,7 +48,7 @@ func (s settingsChecker) program(name, version string, w Where, flags Args, conf
 	p := upstream.Find(name)
 	report := func(at diag.Range, problem diag.Problem) {
 		problem.At = &at
-		if !p.Covers(version) {
+		if !p.Covers(version) { // the record is for another version, so only warn
 			problem.Severity = diag.Warning
 			problem.Detail = fmt.Sprintf("drover checked this against %s %s; version %s may accept it.", name, p.Version, version)
 		}

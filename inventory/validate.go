@@ -20,12 +20,12 @@ func (d validator) validate() {
 	d.checkCertnames(c)
 	d.checkNetworks(c)
 	d.checkBlockSize(c)
-	d.checkPinned(c)
+	d.checkPinned(c) // cluster.masters against the kube_master blocks
 	d.checkReflectors(c)
 	d.checkWaivers(c.Preflight.Waivers, PreflightChecks, c.hostNames())
 	d.checkWaivers(c.Capacity.Waivers, capacityIDs(), c.capacityNames())
 	d.checkThresholds(c.Capacity.Thresholds)
-	if !d.incomplete {
+	if !d.incomplete { // all of the inventory could be read
 		d.checkPresent(c)
 	}
 }
@@ -51,6 +51,7 @@ func (c *Cluster) machines() []machine {
 	return all
 }
 
+// checkNames reports hosts and BIG-IPs that share a name.
 func (d validator) checkNames(c *Cluster) {
 	first := map[string]diag.Range{}
 	for _, p := range c.machines() {
@@ -58,7 +59,7 @@ func (d validator) checkNames(c *Cluster) {
 	}
 }
 
-// unique reports a name that is already in first. Otherwise it adds the name.
+// unique reports a duplicate name. first has the position of each name seen so far; a new name is added to it.
 func (d *decoder) unique(first map[string]diag.Range, kind, name string, w Where) {
 	if name == "" { // an invalid name is reported elsewhere
 		return
@@ -82,6 +83,7 @@ func (d *decoder) unique(first map[string]diag.Range, kind, name string, w Where
 	d.report(p)
 }
 
+// checkAddresses reports hosts and BIG-IPs that share an address.
 func (d validator) checkAddresses(c *Cluster) {
 	first := map[netip.Addr]machine{}
 	for _, p := range c.machines() {
@@ -102,8 +104,8 @@ func (d validator) checkAddresses(c *Cluster) {
 	}
 }
 
-// checkNetworks reports networks of pods and services that overlap each other or contain a machine.
-// Some addresses in an overlap are unreachable.
+// checkNetworks reports pod and service networks that overlap each other or contain a machine's address. An overlap
+// would make some addresses unreachable.
 func (d validator) checkNetworks(c *Cluster) {
 	if c.PodCIDR.IsValid() && c.ServiceCIDR.IsValid() && c.PodCIDR.Overlaps(c.ServiceCIDR) {
 		attr, other := "service_cidr", "pod_cidr"
@@ -143,6 +145,8 @@ func (c *Cluster) origin(attr string) string {
 	return fmt.Sprintf("%s is set at %s.", attr, c.Where.At(attr))
 }
 
+// checkBlockSize reports a Calico address block, the part of the pod network that a node takes at a time, that is
+// larger than the pod network.
 func (d validator) checkBlockSize(c *Cluster) {
 	size := c.Calico.BlockSize
 	if size == 0 || !c.PodCIDR.IsValid() || size >= c.PodCIDR.Bits() {

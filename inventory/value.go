@@ -10,9 +10,10 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// The methods in this file evaluate one attribute each. If the attribute is not written, *dst keeps
-// the default. If its value is wrong, *dst becomes zero, so that later checks do not report
-// problems of a default that the operator did not choose.
+// The methods in this file evaluate one attribute each, the one called name. If the inventory does not set the
+// attribute, *dst keeps the default. If its value is wrong, *dst becomes zero, so that later checks do not report
+// problems of a default that the operator did not choose. where.Written tells the two cases apart: it is true for
+// an attribute that is set and not null.
 
 // evaluate returns the value of an attribute. ok is false if the value is wrong or null, or if it
 // depends on a value that was reported as wrong.
@@ -39,7 +40,7 @@ func (b *values) evaluate(name string) (v cty.Value, ok bool) {
 		return cty.NilVal, false
 	}
 	b.where.Attrs[name] = at
-	if v.HasMarkDeep(unusable) {
+	if v.HasMarkDeep(unusable) { // it uses a variable or local whose error was already reported
 		return cty.NilVal, false
 	}
 	return v, true
@@ -60,7 +61,7 @@ func (b *values) value(name string) (v cty.Value, ok bool) {
 	if v.IsWhollyKnown() {
 		return v, true
 	}
-	if !b.scope.broken { // otherwise the parser left a gap there
+	if !b.scope.broken { // in a file with syntax errors, the parser leaves unknown values
 		b.d.report(diag.Problem{
 			Code: CodeExpression, At: &at,
 			Summary: fmt.Sprintf("%s has no known value", name), Fix: "write " + spec.sample(),
@@ -69,8 +70,8 @@ func (b *values) value(name string) (v cty.Value, ok bool) {
 	return cty.NilVal, false
 }
 
-// hideSecret hides a password that is written in the inventory itself. A reference to one stays
-// visible, so that mistakes in it can be seen.
+// hideSecret keeps error messages from quoting a password that is written in the inventory itself. A reference to a
+// password, such as file("…"), stays visible, so that mistakes in the reference can be seen.
 func (b *values) hideSecret(attr *hcl.Attribute) {
 	if call, diags := hcl.ExprCall(attr.Expr); !diags.HasErrors() && (call.Name == "file" || call.Name == "env") {
 		return
@@ -81,6 +82,7 @@ func (b *values) hideSecret(attr *hcl.Attribute) {
 	b.d.sources.hide(rangeOf(attr.Range))
 }
 
+// sensitive reports a secret value in an attribute that is not meant for secrets.
 func (b *values) sensitive(name string, at diag.Range) {
 	b.d.report(diag.Problem{
 		Code: CodeSensitive, At: &at,
@@ -216,6 +218,7 @@ type limits struct {
 	code     string
 }
 
+// number reads a whole number within the limits l.
 func number[T ~int | ~uint32](b *block, name string, dst *T, l limits) {
 	v, ok := b.value(name)
 	if !ok {
@@ -284,6 +287,7 @@ func (b *values) texts(name string) (list []string, ok bool) {
 		b.wrongType(name, "a list", v)
 		return nil, false
 	}
+	// Only a literal list has a position for each element.
 	places, _ := hcl.ExprList(b.attrs[name].Expr)
 	for i, e := range v.AsValueSlice() {
 		place := at

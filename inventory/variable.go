@@ -17,6 +17,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file evaluates the inventory's variable blocks, with values from --var, --var-file and the environment.
+
 // Options supply variable values and file overrides for loading an inventory.
 type Options struct {
 	Vars     []string // NAME=VALUE; override VarFiles, which override DROVER_VAR_NAME in the environment
@@ -33,13 +35,14 @@ const envPrefix = "DROVER_VAR_"
 // refer to it are skipped.
 const unusable mark = "unusable"
 
+// noValue is the value of such a variable or local.
 var noValue = cty.DynamicVal.Mark(unusable)
 
-// variable is a variable block.
+// variable is a variable block. Its field value is noValue if the type is invalid, and cty.NilVal otherwise.
 type variable struct {
 	block     *block
 	typ       cty.Type
-	defaults  *typeexpr.Defaults
+	defaults  *typeexpr.Defaults // of optional attributes in an object type
 	sensitive bool
 	value     cty.Value
 }
@@ -71,11 +74,12 @@ func (d *decoder) variables(files []*block, o Options) map[string]cty.Value {
 	return vars
 }
 
+// variable decodes a variable block, except for its default, which resolve evaluates.
 func (b *block) variable() *variable {
 	v := &variable{block: b, typ: cty.DynamicPseudoType, value: cty.NilVal}
 	b.flag("sensitive", &v.sensitive)
 	var description string
-	b.text("description", &description)
+	b.text("description", &description) // only validated
 	if attr, ok := b.attrs["type"]; ok {
 		typ, defaults, diags := typeexpr.TypeConstraintWithDefaults(attr.Expr)
 		b.where.Attrs["type"] = rangeOf(attr.Expr.Range())
@@ -123,7 +127,7 @@ func (v *variable) resolve(name string, values map[string]external) cty.Value {
 	return v.convert(external{value: value, at: b.where.At("default")}, fmt.Sprintf("the default of variable %q", name))
 }
 
-// convert converts the value to the variable's type.
+// convert converts the given value g to the variable's type. what names the value in messages.
 func (v *variable) convert(g external, what string) cty.Value {
 	d, value := v.block.d, g.value
 	if value.IsMarked() && value.HasMark(unusable) {
@@ -219,6 +223,7 @@ func (d *decoder) externals(declared map[string]*variable, o Options) map[string
 	return values
 }
 
+// varFile reads a --var-file into values.
 func (d *decoder) varFile(path string, declared map[string]*variable, values map[string]external) {
 	path = filepath.Clean(path)
 	src, err := readFile(path)
@@ -262,6 +267,7 @@ func (d *decoder) checkDeclared(name string, at diag.Range, declared map[string]
 	if near := nearest(name, sortedKeys(declared)); near != "" {
 		fix = fmt.Sprintf("did you mean %q?", near)
 	}
+	// If part of the inventory could not be read, the declaration may be there: report only a likely misspelling.
 	if !d.incomplete || !strings.HasPrefix(fix, "declare") {
 		d.report(diag.Problem{
 			Code: CodeUnknownVariable, At: &at,

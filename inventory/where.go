@@ -6,11 +6,14 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// Where has the positions of a block and its values in the inventory. They are stored beside the
-// values, not around them, so that code which only needs values stays simple.
+// Where holds the source positions of an HCL block of the inventory and of its values, so that a diagnostic can
+// point at them. The positions are stored beside the values, not around them, so that code which only needs values
+// stays simple.
 type Where struct {
-	Block diag.Range            // the block's header; without the block, the header of the cluster block
-	Attrs map[string]diag.Range // what the inventory sets: "address", "name" (the label), "masters[1]", "labels.tier"
+	Block diag.Range // the block's header; without the block, the header of the cluster block
+	// Attrs has the position of each value that the inventory sets. Keys look like "address", "masters[1]" or
+	// "labels.tier"; "name" is the block's label.
+	Attrs map[string]diag.Range
 }
 
 // At returns the position of an attribute's value. For a default, it is the position of the block.
@@ -43,5 +46,6 @@ func (w Where) Written(attr string) bool {
 	return ok
 }
 
+// element and member return the keys in Where.Attrs of a list element and of a map value.
 func element(attr string, i int) string { return fmt.Sprintf("%s[%d]", attr, i) }
 func member(attr, key string) string    { return attr + "." + key }

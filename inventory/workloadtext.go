@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// ParseWorkload parses a workload in the form NAME=REPLICAS,CPU,MEMORY, such as
-// "web=120,500m,512Mi".
+// ParseWorkload parses a workload, a set of identical pods that the capacity checks must find room for. The form is
+// NAME=REPLICAS,CPU,MEMORY, such as "web=120,500m,512Mi". CPU and MEMORY are the requests of one pod.
 func ParseWorkload(text string) (Workload, error) {
 	const form = `write it as NAME=REPLICAS,CPU,MEMORY, such as "web=120,500m,512Mi"`
 	name, rest, _ := strings.Cut(text, "=")
@@ -34,16 +34,18 @@ func ParseWorkload(text string) (Workload, error) {
 	return Workload{Name: name, Replicas: n, CPU: MilliCPU(cpu), Memory: Bytes(memory)}, nil
 }
 
+// cpuUnits maps each suffix of a CPU quantity to its value in millicores.
 func cpuUnits() map[string]int64 { return map[string]int64{"m": 1, "": 1000} }
 
+// memoryUnits maps each suffix of a memory quantity to its value in bytes.
 func memoryUnits() map[string]int64 {
 	return map[string]int64{
 		"": 1, "k": 1e3, "M": 1e6, "G": 1e9, "T": 1e12, "Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40,
 	}
 }
 
-// quantity parses a positive quantity and returns it in the smallest unit. The result must be a
-// whole number.
+// quantity parses a positive number with one of the suffixes in units, and returns it in millicores or bytes. It
+// returns false unless the result is a whole number below 2^53.
 func quantity(text string, units map[string]int64) (int64, bool) {
 	digits := strings.TrimRight(text, "kmKMGTi")
 	unit, known := units[text[len(digits):]]

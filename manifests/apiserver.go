@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// APIServer is the kube-apiserver of a master.
+// APIServer holds the settings from which the systemd unit and configuration files of a master's kube-apiserver are
+// rendered.
 type APIServer struct {
 	Service
 	Address     netip.Addr   // address of the master, published to the other API servers
-	ServiceCIDR netip.Prefix //
+	ServiceCIDR netip.Prefix // range of the Services' cluster IPs
 	Domain      string       // domain of services; empty means cluster.local
 	// EtcdServers are URLs such as https://10.90.0.11:2379. As with kubeadm, only the master's own etcd member
 	// is listed, so that adding a master does not reconfigure the others. If that member is down, the load
@@ -34,6 +35,7 @@ func (a APIServer) Files() ([]File, error) {
 	)
 }
 
+// unit renders the systemd unit. "CIS" numbers refer to the CIS Kubernetes Benchmark.
 func (a APIServer) unit() (File, error) {
 	delay := a.ShutdownDelay
 	if delay == 0 {
@@ -56,7 +58,7 @@ func (a APIServer) unit() (File, error) {
 		"client-ca-file":       cert("ca"),
 
 		"authorization-mode":          "Node,RBAC",
-		"authentication-config":       AuthenticationPath, // replaces --anonymous-auth; see the file
+		"authentication-config":       AuthenticationPath, // replaces --anonymous-auth
 		"enable-bootstrap-token-auth": "true",
 		// In addition to the default plugins: NodeRestriction as with kubeadm and for CIS 1.2.14,
 		// DenyServiceExternalIPs for CIS 1.2.3 (CVE-2020-8554).
@@ -94,9 +96,10 @@ func (a APIServer) unit() (File, error) {
 		// /readyz fail, and then asks new clients to retry.
 		"shutdown-delay-duration":   delay.String(),
 		"shutdown-send-retry-after": "true",
-	}, int(delay/time.Second)+75) // running requests may take a minute
+	}, int(delay/time.Second)+75) // stop timeout in seconds: after the delay, running requests may take a minute
 }
 
+// domain returns the cluster's DNS domain d, or the default if d is empty.
 func domain(d string) string {
 	if d == "" {
 		return "cluster.local"

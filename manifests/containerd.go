@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Containerd is the container runtime of a host.
+// Containerd holds the settings from which the systemd unit and configuration of a host's containerd are rendered.
 type Containerd struct {
 	Service
 	// SandboxImage is the pause image, such as registry.k8s.io/pause:3.10.2. If it is pinned by digest, it
@@ -18,7 +18,7 @@ type Containerd struct {
 	// separated by commas. Without a proxy, containerd uses the host's global one, unless images
 	// come from mirrors.
 	Proxy, NoProxy string
-	// Mirrors replace registries.
+	// Mirrors lists the registries whose images are pulled from a mirror instead.
 	Mirrors []RegistryMirror
 }
 
@@ -78,6 +78,7 @@ func (c Containerd) Files() ([]File, error) {
 // host matches valid names of registries. They are used as directory names and in TOML strings.
 var host = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]+)?$|^\[[0-9a-fA-F:]+\](:[0-9]+)?$`)
 
+// file renders the hosts.toml that redirects pulls from the registry to the mirror.
 func (m RegistryMirror) file() (File, error) {
 	if !host.MatchString(m.Registry) || !host.MatchString(m.Mirror) {
 		return File{}, fmt.Errorf("manifests: mirror %q of registry %q: both must be host or host:port", m.Mirror, m.Registry)
@@ -98,4 +99,5 @@ func (m RegistryMirror) file() (File, error) {
 	return File{ContainerdCertsDir + "/" + m.Registry + "/hosts.toml", 0o644, text, Nothing}, err
 }
 
+// list formats words as a TOML array of strings.
 func list(words ...string) string { return "['" + strings.Join(words, "', '") + "']" }

@@ -2,14 +2,16 @@ package manifests
 
 import "net/netip"
 
-// ControllerManager is the kube-controller-manager of a master.
+// ControllerManager holds the settings from which the systemd unit of a master's kube-controller-manager is
+// rendered.
 type ControllerManager struct {
 	Service
 	ClusterName string
 	PodCIDR     netip.Prefix
 }
 
-// Files returns the unit.
+// Files returns the systemd unit, with a stop timeout of 30 seconds. "CIS" numbers refer to the CIS Kubernetes
+// Benchmark.
 func (c ControllerManager) Files() ([]File, error) {
 	return collect(func() (File, error) {
 		return renderUnit(ControllerManagerUnit, c.Service, args{
@@ -28,9 +30,9 @@ func (c ControllerManager) Files() ([]File, error) {
 			"cluster-signing-key-file":         key("ca"),
 			"service-account-private-key-file": key("sa"),
 			"use-service-account-credentials":  "true", // CIS 1.3.3
-			// Each controller has its own credential. With the default of 20 requests per second,
-			// it takes six seconds until all have started. The API server's priority and fairness
-			// limits the requests anyway.
+			// Each controller fetches its own service account credential. At the default of 20 requests per second,
+			// starting all controllers takes six seconds. A higher rate is safe, because API Priority and Fairness
+			// still limits the requests.
 			"kube-api-qps":   "100",
 			"kube-api-burst": "200",
 			// As with kubeadm, but without bootstrapsigner, because nothing reads cluster-info.
@@ -43,10 +45,10 @@ func (c ControllerManager) Files() ([]File, error) {
 	})
 }
 
-// Scheduler is the kube-scheduler of a master.
+// Scheduler holds the settings from which the systemd unit of a master's kube-scheduler is rendered.
 type Scheduler struct{ Service }
 
-// Files returns the unit.
+// Files returns the systemd unit, with a stop timeout of 30 seconds.
 func (s Scheduler) Files() ([]File, error) {
 	return collect(func() (File, error) {
 		return renderUnit(SchedulerUnit, s.Service, args{

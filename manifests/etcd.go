@@ -21,9 +21,9 @@ type Etcd struct {
 	QuotaBytes int64
 }
 
-// Files returns the unit of the member. Settings that are only needed to join are in the file of
-// EtcdJoin. If the unit listed the members, each new member would change it and restart all of
-// etcd.
+// Files returns the member's systemd unit. The list of members is needed only to join, and is in a separate file
+// (see EtcdJoin). If the unit had that list, each new member would change the unit and restart every member. "CIS"
+// numbers refer to the CIS Kubernetes Benchmark.
 func (e Etcd) Files() ([]File, error) {
 	quota := e.QuotaBytes
 	if quota == 0 {
@@ -58,10 +58,10 @@ func (e Etcd) Files() ([]File, error) {
 	})
 }
 
-// EtcdJoin tells a member how to find the others at its first start. The file is written before
-// that start, and deleted when the member is healthy. Without it, etcd's unit has the state
-// "existing" and no members, so that a member that has lost its data refuses to start. With it,
-// such a member would create a new cluster.
+// EtcdJoin describes the environment file from which a member learns its peers at its first start. The file is
+// written before that start and deleted once the member is healthy. Without the file, the unit has the initial
+// cluster state "existing" and no peers, so a member that has lost its data refuses to start. If the file stayed,
+// such a member could create a new cluster.
 type EtcdJoin struct {
 	New     bool                  // create a new cluster with these members; otherwise join an existing one
 	Token   string                // UID of the cluster, which keeps members of different clusters apart

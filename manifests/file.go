@@ -28,19 +28,20 @@ type File struct {
 // Object is a Kubernetes object, like the content of client-go's Unstructured.
 type Object = map[string]any
 
-// Service has the settings that all units share.
+// Service holds the settings that the systemd units of all components share.
 type Service struct {
-	// ExtraArgs are flags without their dashes. They override drover's.
+	// ExtraArgs are command-line flags from the inventory, named without the leading dashes. They override
+	// drover's.
 	ExtraArgs map[string]string
-	// RestrictOOMScore leaves oom_score_adj unset. On some hosts (containers without CAP_SYS_RESOURCE) even
-	// root cannot lower it, and the unit would fail to start.
+	// RestrictOOMScore omits OOMScoreAdjust from the unit. On some hosts (containers without CAP_SYS_RESOURCE) even
+	// root cannot lower the OOM score, and the unit would fail to start.
 	RestrictOOMScore bool
 }
 
-// args are flags without their dashes.
+// args are a program's command-line flags, named without the leading dashes.
 type args map[string]string
 
-// with returns the flags with those of the inventory, which take precedence.
+// with returns a copy of a with the flags in extra added. Those take precedence.
 func (a args) with(extra map[string]string) args {
 	all := maps.Clone(a)
 	maps.Copy(all, extra)

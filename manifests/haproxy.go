@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// LoadBalancer is the local load balancer for the API servers. It runs on every host if the cluster
-// has no API endpoint. It is the HAProxy of the OS package, with a unit, configuration and port of
-// its own.
+// LoadBalancer describes the local load balancer through which a host reaches the API servers. It runs on every
+// host unless the inventory names an API endpoint. It uses the HAProxy binary of the OS package, but has its own
+// systemd unit, configuration and port.
 type LoadBalancer struct {
 	// Masters are all API servers, in the order of the inventory.
 	Masters []Backend

@@ -1,7 +1,7 @@
 package manifests
 
-// HostFiles returns the kernel settings of every host. They take effect with `sysctl -p FILE` and
-// `modprobe`, or with a reboot.
+// HostFiles returns the two files that configure the kernel of every host: the sysctl settings and the list of
+// modules to load. They take effect with `sysctl -p FILE` and `modprobe`, or with a reboot.
 func HostFiles() ([]File, error) {
 	return collect(
 		func() (File, error) { return fixed("sysctl.conf", SysctlPath, Reload) },

@@ -41,7 +41,7 @@ type Kubelet struct {
 // Files returns the unit and the KubeletConfiguration.
 func (k Kubelet) Files() ([]File, error) { return collect(k.Unit, k.Settings) }
 
-// Unit returns the unit.
+// Unit returns the systemd unit, with a stop timeout of 30 seconds.
 func (k Kubelet) Unit() (File, error) {
 	return renderUnit(KubeletUnit, k.Service, args{
 		"config":               KubeletConfigPath,
@@ -53,8 +53,8 @@ func (k Kubelet) Unit() (File, error) {
 	}, 30)
 }
 
-// Settings returns the KubeletConfiguration. It is the same on all hosts, except for settings of
-// individual hosts.
+// Settings returns the KubeletConfiguration file. The node's name and address are flags of the unit, so hosts with
+// equal settings get the same file. "CIS" numbers refer to the CIS Kubernetes Benchmark.
 func (k Kubelet) Settings() (File, error) {
 	driver, pods := k.CgroupDriver, k.MaxPods
 	if driver == "" {
@@ -121,7 +121,8 @@ func (k Kubelet) Settings() (File, error) {
 	return configFile(KubeletConfigPath, c, k.Config)
 }
 
-// object converts a map, so that the inventory can override single values.
+// object converts a map to an Object. Only Objects are merged key by key with Kubelet.Config, which lets the
+// inventory override a single value.
 func object(from map[string]string) Object {
 	o := Object{}
 	for k, v := range from {

@@ -2,7 +2,7 @@ package manifests
 
 import "net/netip"
 
-// KubeProxy is the kube-proxy of a host.
+// KubeProxy holds the settings from which the systemd unit and configuration of a host's kube-proxy are rendered.
 type KubeProxy struct {
 	Service
 	NodeName string
@@ -18,7 +18,7 @@ type KubeProxy struct {
 // Files returns the unit and the KubeProxyConfiguration.
 func (p KubeProxy) Files() ([]File, error) { return collect(p.Unit, p.Settings) }
 
-// Unit returns the unit.
+// Unit returns the systemd unit, with a stop timeout of 30 seconds.
 func (p KubeProxy) Unit() (File, error) {
 	return renderUnit(KubeProxyUnit, p.Service, args{"config": KubeProxyConfigPath, "hostname-override": p.NodeName}, 30)
 }

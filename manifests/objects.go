@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// CoreDNS is the cluster DNS.
+// CoreDNS holds the settings from which the API objects of the cluster DNS are rendered.
 type CoreDNS struct {
 	Image    string
 	Address  netip.Addr // address of the Service: the 10th of the service CIDR
@@ -29,7 +29,8 @@ func (c CoreDNS) Objects() ([]Object, error) {
 	return objects("coredns.yaml", c)
 }
 
-// RBAC returns the objects that bind drover's groups to roles of Kubernetes.
+// RBAC returns the objects that grant roles to the user groups that drover defines: GroupAdmins and
+// GroupKubeletAPIAdmins.
 func RBAC() ([]Object, error) {
 	return objects("rbac.yaml", struct{ Admins, KubeletAPIAdmins string }{GroupAdmins, GroupKubeletAPIAdmins})
 }
@@ -38,7 +39,7 @@ func RBAC() ([]Object, error) {
 // which calico-node needs. The baseline policy applies to all other namespaces.
 func Namespaces() ([]Object, error) { return objects("namespaces.yaml", nil) }
 
-// objects renders a file with several YAML documents.
+// objects renders the named template and parses each of its YAML documents into an Object.
 func objects(name string, data any) ([]Object, error) {
 	text, err := render(name, data)
 	if err != nil {

@@ -70,7 +70,8 @@ const (
 	ProxyHealthPort       = 10256
 )
 
-// KubeletPort returns the port of a kubelet with this configuration.
+// KubeletPort returns the port that config, a set of KubeletConfiguration fields, sets for the kubelet, or else the
+// default.
 func KubeletPort(config map[string]any) uint16 {
 	if n, ok := config["port"].(int64); ok && n > 0 && n < 1<<16 {
 		return uint16(n)
@@ -84,6 +85,7 @@ const (
 	GroupKubeletAPIAdmins = "drover:kubelet-api-admin"
 )
 
+// cert and key return the paths of the named certificate and private key on a host.
 func cert(name string) string { return PKIDir + "/" + name + ".crt" }
 func key(name string) string  { return PKIDir + "/" + name + ".key" }
 
@@ -98,4 +100,5 @@ var cipherSuites = []string{
 	"TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256",
 }
 
+// suites is cipherSuites as the value of a command-line flag.
 var suites = strings.Join(cipherSuites, ",")

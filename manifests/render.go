@@ -35,14 +35,15 @@ func render(name string, data any) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// unit is the input of the templates for units.
+// unit is the input of the templates for systemd units.
 type unit struct {
 	Service
-	Args []string
-	// StopSeconds is the time limit for a stop.
+	Args []string // the program's flags, quoted for ExecStart=
+	// StopSeconds is the unit's TimeoutStopSec.
 	StopSeconds int
 }
 
+// renderUnit renders the named systemd unit with the flags a and s.ExtraArgs. stop is the stop timeout in seconds.
 func renderUnit(name string, s Service, a args, stop int) (File, error) {
 	text, err := render(name, unit{s, a.with(s.ExtraArgs).lines(), stop})
 	return File{UnitDir + "/" + name, 0o644, text, Restart}, err
@@ -69,8 +70,8 @@ func Former(content []byte) []byte {
 	return content
 }
 
-// configFile renders the YAML configuration of a component, with the settings of the inventory
-// merged into drover's.
+// configFile renders the YAML configuration of a component: drover's settings (ours), overridden by those of the
+// inventory (extra).
 func configFile(path string, ours, extra Object) (File, error) {
 	text, err := yaml.Marshal(merge(ours, extra))
 	if err != nil {
@@ -115,7 +116,7 @@ func collect(fs ...func() (File, error)) ([]File, error) {
 	return out, nil
 }
 
-// fixed renders a template without input.
+// fixed renders a template that takes no input into the file at path. e is what a change of the file requires.
 func fixed(template, path string, e Effect) (File, error) {
 	text, err := render(template, nil)
 	return File{path, 0o644, text, e}, err

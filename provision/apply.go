@@ -28,6 +28,9 @@ func (l *Lock) Apply(p *Plan, sink report.Sink) Result {
 	if err := readKeys(l.Context(), l.client.fleet, p.found); err != nil {
 		return Result{Report: report.Report{Stopped: err}}
 	}
+	// l.run is this run's history entry. Leaving lists the machines to remove, and Gone those that are removed
+	// without being reset. Both are recorded first, in case the run is killed. Afterwards Gone is corrected to what
+	// the run really removed or reset.
 	l.run.Gone, l.run.Leaving = p.removedWithoutReset(), p.machinesToRemove()
 	if l.recordStart(); len(l.run.Leaving) > 0 {
 		<-l.started // wait for the history entry: a resumed run may have no other record of these machines
@@ -54,6 +57,7 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	byID := p.proposal.Wanted.ByID()
 	releases := artifact.NewStore(fetcher(p.found.Cluster, c.options.Cache))
 	defer releases.Close() // it holds only unlinked temporary files
+	// peers lets hosts download release files from each other. It is nil unless the inventory enables that.
 	peers := artifactPeers(p.found.Cluster, p.Plan, byID, sink, c.options.Now)
 	if peers != nil {
 		defer peers.End(ctx)
@@ -63,10 +67,13 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 		Sink: sink, Now: c.options.Now, PerHost: c.options.PerHost, Grace: c.options.Grace, Look: source.Probe, ProbeScript: source.Script,
 	}
 	agents := c.fleet.PuppetAgents(l.lease, sink)
+	// Puppet is disabled on each host from before its first change until after its last.
 	e.Enter, e.Leave = prepareHost(p.Plan, agents, writers), agents.Enable
+	// Run the plan, then repeat the health checks (gates) that it skipped because they passed at planning time.
 	r := recheckGates(ctx, e.Env, p, e.Run(ctx, p.Plan), sink, c.options.Now)
 	l.resetHosts = append(l.resetHosts, alreadyReset(p.Plan)...)
-	r.ByHand = manualBigIPs(p.found, p.Plan, r.Outcomes)
+	r.ByHand = manualBigIPs(p.found, p.Plan, r.Outcomes) // commands that the operator must enter on BIG-IPs
+	// Report the unreachable hosts (Away) as work for the next run, unless the command skips them for good.
 	for _, h := range p.found.Scope.Hosts {
 		if p.Unreachable[h.Name] != nil && !p.found.Scope.SkipUnreachable {
 			r.Away = append(r.Away, h.Name)
@@ -75,9 +82,9 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	return Result{Report: r, Rollbacks: rollBack(ctx, p, r)}
 }
 
-// prepareHost returns the hook that runs before the first change on a host. The hook disables the Puppet
-// agent. If the plan updates the fact that drover publishes to Puppet, the hook also marks that fact as
-// changing until the run rewrites it.
+// prepareHost returns the hook that runs before the first change on a host. The hook disables the Puppet agent.
+// drover also publishes a Facter fact file on each host. If the plan updates that file, the hook marks it as
+// "changing" until the run rewrites it.
 func prepareHost(p plan.Plan, agents *fleet.PuppetAgents, writers map[string]host.Writer) func(ctx context.Context, name string, waiting func(string)) error {
 	factChanges := map[string]bool{} // hosts whose existing fact is rewritten
 	for _, c := range p.Pending() {
@@ -93,7 +100,9 @@ func prepareHost(p plan.Plan, agents *fleet.PuppetAgents, writers map[string]hos
 	}
 }
 
-// readKeys reads the cluster's private keys for a run that may issue certificates. Planning does not need them.
+// readKeys reads the cluster's private keys into found.State.Access.Bundle, for a run that may issue certificates.
+// Planning does not need them. They come from CAHolder, a master that has all CA keys. Nothing is read if there is
+// no such master yet, or if the command neither configures nor removes hosts.
 func readKeys(ctx context.Context, hosts *fleet.Fleet, found assess.Result) error {
 	b := found.State.Access.Bundle
 	if found.State.CAHolder == "" || b.HasKeys() || !found.Scope.Changes() {

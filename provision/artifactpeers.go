@@ -17,13 +17,13 @@ func artifactPeers(of *inventory.Cluster, p plan.Plan, byID map[plan.ID]resource
 	if !of.Artifacts.FanOut {
 		return nil
 	}
-	wanted := map[string]int{}
+	wanted := map[string]int{} // number of hosts that need each file, by digest
 	for _, c := range p.Pending() {
 		switch r := byID[c.ID].(type) {
-		case resource.Release:
+		case resource.Release: // a new version that is unpacked ahead of an upgrade
 			wanted[r.Sum()]++
 		case resource.Artifact:
-			if !r.Staged {
+			if !r.Staged { // a staged version is already on the host and needs no download
 				wanted[r.Sum()]++
 			}
 		}

@@ -18,12 +18,13 @@ type LockOptions struct {
 	Replace       bool   // replace the digests of releases that have changed
 	ReplaceImages bool   // replace the digests of images that have changed
 	NoImages      bool   // use images by tag, and drop their digests
-	Cache         string // as in Options
+	Cache         string // directory for downloads; "" disables caching
 }
 
-// LockArtifacts downloads every release file (binary, archive or manifest) that the inventory needs, and pins
-// its digest in the lock file, along with the digests of the cluster's images. Existing digests are replaced
-// only on request. The digests of releases are saved even if those of images cannot be resolved.
+// LockArtifacts downloads every release file (binary, archive or manifest) that the inventory needs, and pins its
+// digest in the lock file, along with the digests of the cluster's images. Existing digests are replaced only on
+// request. The digests of releases are saved even if those of images cannot be resolved. onLocked is called for
+// each pinned digest; published is true if the digest matches the publisher's checksum file.
 func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, onLocked func(component, version, digest string, published bool)) error {
 	have, err := artifact.ReadLock(c.Artifacts.Lock)
 	if err != nil {
@@ -43,6 +44,7 @@ func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, onL
 		lock.Images = nil
 		return lock.Write(c.Artifacts.Lock)
 	}
+	// Calico's manifest is needed to learn the names of Calico's images.
 	manifest, err := from.Small(ctx, artifact.CalicoManifest(c), lock)
 	if err != nil {
 		return err

@@ -15,11 +15,11 @@ type CheckReport struct {
 	Cluster string
 	// Plan has the differences as its pending changes.
 	Plan plan.Plan
-	// Away has the error of each host that could not be probed.
+	// Away has the error of each unreachable host, by name.
 	Away map[string]error
 	// Unseen lists the parts of the cluster that could not be observed.
 	Unseen []string
-	// Waiting lists pending upgrades, which apply does not install.
+	// Waiting describes the upgrades that the inventory asks for but `drover apply` does not install.
 	Waiting []string
 	// Run is the active drover run that holds the cluster-wide lock, or nil. Same is true if that run uses the
 	// same inventory as this check.
@@ -48,12 +48,12 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 		return r, orCause(ctx, err)
 	}
 	switch {
-	case p == nil:
+	case p == nil: // planning failed early, so read the lock over new connections
 		client.Close()
 		again := NewClient(c, o)
 		defer again.Close()
 		r.noteHolder(again.ReadLock(ctx).State, c)
-	case err != nil || !r.InSync() || p.claims().Held:
+	case err != nil || !r.InSync() || p.claims().Held: // Held: the probes found the cluster locked
 		r.noteHolder(p.lockMasters(client).Show(ctx), c)
 	}
 	if ctx.Err() != nil {
@@ -76,7 +76,8 @@ func orCause(ctx context.Context, err error) error {
 	return context.Cause(ctx)
 }
 
-// noteHolder records the run that holds the lock, if it is alive.
+// noteHolder sets r.Run and r.Same from the state of the lock. It ignores a holder whose process is known to have
+// exited.
 func (r *CheckReport) noteHolder(s lock.State, c *inventory.Cluster) {
 	if !s.Held || s.Entry.Dead() {
 		return

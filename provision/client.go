@@ -40,9 +40,9 @@ func (o Options) withDefaults() Options {
 
 // Client observes one cluster and plans changes to it. It owns the SSH and API connections.
 type Client struct {
-	cluster *inventory.Cluster // as loaded
+	cluster *inventory.Cluster // the inventory as loaded
 	options Options
-	fleet   *fleet.Fleet
+	fleet   *fleet.Fleet      // the SSH connections to the hosts and BIG-IPs
 	calico  map[string][]byte // Calico's release manifests, by version
 	last    *observed.State   // the latest observation, which holds the API client; nil before the first
 	lock    *Lock             // the cluster-wide lock most recently acquired; nil before the first
@@ -71,7 +71,8 @@ func (c *Client) source(of *inventory.Cluster) observed.Source {
 	return observed.Source{Cluster: of, Fleet: c.fleet, Now: c.options.Now, Permit: c.permit}
 }
 
-// permit is called before each write to the API or to etcd. It fails unless the client holds the lock.
+// permit is called before each write to the Kubernetes API or to etcd. It fails unless the client holds the
+// cluster-wide lock, which keeps other drover runs from making changes.
 func (c *Client) permit(ctx context.Context) (context.Context, context.CancelFunc, error) {
 	if c.lock == nil {
 		return ctx, func() {}, fleet.ErrNotLocked

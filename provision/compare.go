@@ -25,8 +25,8 @@ func compare(ctx context.Context, source observed.Source, found assess.Result, w
 		return plan.Plan{}, nil, err
 	}
 	p, err := plan.Diff(found.Cluster.Name, wanted.Items, have)
-	p.Standing, p.UID = string(found.State.Phase), found.State.UID
-	p.ByHand = manualBigIPs(found, p, nil)
+	p.Standing, p.UID = string(found.State.Phase), found.State.UID // Standing: new, beginning or existing cluster
+	p.ByHand = manualBigIPs(found, p, nil)                         // commands that the operator must enter on BIG-IPs
 	return p, unseen, err
 }
 
@@ -36,6 +36,7 @@ const observers = 64
 // states returns the current state of each resource. An API object that cannot be read, for example because of a dead
 // webhook, is only a warning. Any other error is fatal.
 func states(ctx context.Context, source observed.Source, found assess.Result, wanted resource.Set) (map[plan.ID]plan.State, []string, error) {
+	// Probe hosts again where the first probe did not read everything that the wanted resources need.
 	probes, err := source.Extend(ctx, found.State.Probes, wanted)
 	if err != nil {
 		return nil, nil, err
@@ -55,7 +56,7 @@ func states(ctx context.Context, source observed.Source, found assess.Result, wa
 				if i < 0 || ctx.Err() != nil {
 					return context.Cause(ctx)
 				}
-				if state, ok := wanted.Known[items[i].ID]; ok {
+				if state, ok := wanted.Known[items[i].ID]; ok { // an API object that was already fetched
 					states[i] = state
 					continue
 				}
@@ -66,6 +67,8 @@ func states(ctx context.Context, source observed.Source, found assess.Result, wa
 				if _, object := wanted.Resources[i].(resource.Object); errs[i] != nil && !object {
 					return fmt.Errorf("observing %s: %w", items[i].ID, errs[i])
 				}
+				// Unknown is the state of a resource before the cluster exists. In an existing cluster the resource
+				// may be there, so it is marked as Unseen: not observable now.
 				if errs[i] != nil || states[i].IsUnknown() && found.State.Phase == identity.Existing {
 					states[i] = plan.Unseen()
 				}
@@ -85,7 +88,7 @@ func states(ctx context.Context, source observed.Source, found assess.Result, wa
 	return have, unobserved(items, errs), nil
 }
 
-// unobserved returns one warning for each distinct error.
+// unobserved returns one warning for each distinct error. errs[i] is the error from observing items[i], or nil.
 func unobserved(items []plan.Item, errs []error) (warnings []string) {
 	of := map[string][]string{}
 	for i, err := range errs {

@@ -9,7 +9,9 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// digestOf returns a digest of an inventory that is the same on every machine. It leaves out secrets and local paths.
+// digestOf returns a digest of an inventory. The cluster-wide lock and the run history record it, so that runs can
+// be compared by their inventory. It leaves out secrets and local paths, so it is the same on every operator's
+// machine.
 func digestOf(c *inventory.Cluster) string {
 	portable := *c
 	portable.Artifacts.Lock = ""

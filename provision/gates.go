@@ -13,6 +13,7 @@ import (
 // a Node being Ready. Gates that were satisfied at planning time were skipped, but the changes may have
 // disrupted them, so they are awaited now. Any that do not recover are added to r as failures.
 func recheckGates(ctx context.Context, w resource.Env, p *Plan, r report.Report, sink report.Sink, now func() time.Time) report.Report {
+	// Without changes nothing was disrupted, and a run that has already failed is not checked further.
 	if len(r.Outcomes) == 0 || len(r.Failed()) > 0 {
 		return r
 	}
@@ -20,16 +21,17 @@ func recheckGates(ctx context.Context, w resource.Env, p *Plan, r report.Report,
 	gates := gatesOf(p.proposal.Wanted)
 	for _, c := range p.Changes {
 		gate, ok := gates[c.ID]
-		if !ok || c.Action != plan.NoOp {
+		if !ok || c.Action != plan.NoOp { // gates with another action were part of the run
 			continue
 		}
 		w.Waiting = func(text string) {
 			sink.Event(report.Event{Time: now(), Kind: report.Waiting, ID: c.ID, Action: c.Action, Text: text})
 		}
 		began := now()
+		// Apply waits for the gate's condition. Explained adds diagnostic details to a failure.
 		if err := resource.Explained(ctx, gate, w, gate.Apply(ctx, w, c)); err != nil {
 			kind := report.Failed
-			if ctx.Err() != nil {
+			if ctx.Err() != nil { // the run was stopped, so the gate counts as interrupted (Cut), not as failed
 				kind, r.Stopped = report.Cut, context.Cause(ctx)
 			}
 			took := now().Sub(began)

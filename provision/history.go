@@ -46,14 +46,15 @@ func (l *Lock) recordStart() {
 	}()
 }
 
-// recordEnd records the outcome of the run on the masters that were not reset.
+// recordEnd records the end of the run on the masters. Masters that were reset (wiped) are skipped.
 func (l *Lock) recordEnd(ctx context.Context) {
 	<-l.started
 	l.run.Ended = l.client.options.Now()
 	l.record(ctx, slices.DeleteFunc(l.lease.Masters(), func(m string) bool { return slices.Contains(l.resetHosts, m) }), l.run)
 }
 
-// record appends to the history on masters. A failure does not stop the run.
+// record appends r to the history file on each of the masters. Errors are ignored, so that they do not stop the
+// run.
 func (l *Lock) record(ctx context.Context, masters []string, r history.Run) {
 	l.client.fleet.Each(masters, func(_ int, name string) error {
 		w, err := l.client.fleet.Writer(name, l.lease)
@@ -72,7 +73,7 @@ func recordReport(run *history.Run, r report.Report) {
 	}
 	done := doneIDs(r)
 	n := min(len(done), history.MostIDs)
-	run.IDs, run.More = done[:n], len(done)-n
+	run.IDs, run.More = done[:n], len(done)-n // list the first n changes, and only count the rest
 	switch {
 	case r.Stopped != nil:
 		run.Outcome = history.Stopped

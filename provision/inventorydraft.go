@@ -31,7 +31,7 @@ func DraftInventory(ctx context.Context, r DraftRequest, o Options) (d Draft, un
 	var hosts []inventory.Host
 	for _, name := range r.Hosts {
 		how := r.SSH
-		how.Address, how.Become = name, ""
+		how.Address, how.Become = name, "" // no sudo: gathering these facts needs no root
 		hosts = append(hosts, inventory.Host{Name: name, SSH: how})
 	}
 	unreachable = s.Fleet.ConnectAll(ctx, hosts, nil, nil)

@@ -30,7 +30,9 @@ const (
 	ImportDrop   = intake.Drop
 )
 
-// ImportSettled reports whether an ImportNote is purely informational and needs no action from the operator.
+// ImportSettled reports whether an ImportNote is purely informational and needs no action from the operator. That
+// holds for a host that is written by hand in the inventory, one listed in puppetdb.ignore, and one that has no row
+// and whose Puppet role is neither that of masters nor that of nodes.
 func ImportSettled(n ImportNote) bool {
 	return n.Kind == intake.ByHand || n.Kind == intake.Ignored || n.Kind == intake.OtherRole && n.Host == ""
 }
@@ -49,6 +51,8 @@ func ImportPuppetDB(ctx context.Context, settings inventory.PuppetDB, byHand *in
 	if settings.FailureDomain != "" {
 		paths = append(paths, settings.FailureDomain)
 	}
+	// Also fetch the status of the hosts of earlier imports, in case the query for the cluster no longer returns
+	// them.
 	var others []string
 	for _, h := range made {
 		others = append(others, h.Certname)

@@ -67,7 +67,8 @@ func Kubeconfig(ctx context.Context, c *inventory.Cluster, o Options) ([]byte, e
 // Healthy masters answer within this time, so each run picks the same server.
 const othersLimit = 2 * time.Second
 
-// probeMasters probes the masters, and returns their answers and the errors of the unreachable ones.
+// probeMasters reads from each master, over SSH, which cluster it belongs to. It returns the answers and the errors
+// of the unreachable masters.
 func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snapshot, map[string]error) {
 	known := make(chan struct{}) // closed at once, so that each probe starts as soon as it is connected
 	close(known)
@@ -80,6 +81,7 @@ func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snap
 		if err != nil {
 			return err
 		}
+		// This master alone shows that the cluster exists, so stop waiting for the others soon.
 		if v, err := identity.Of(s.Cluster, map[string]facts.Snapshot{h.Name(): snap}); err == nil && v.Phase == identity.Existing {
 			time.AfterFunc(othersLimit, enough)
 		}
@@ -91,7 +93,7 @@ func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snap
 	return seen, unreachable
 }
 
-// findCAHolder returns a probed master that holds the cluster's keys.
+// findCAHolder returns the name of a master that answered and holds the cluster's CA keys.
 func findCAHolder(ctx context.Context, c *inventory.Cluster, seen map[string]facts.Snapshot, unreachable map[string]error) (holder string, err error) {
 	var tried, silent []string
 	for _, m := range c.KubeMasters {

@@ -36,7 +36,7 @@ type LockRequest struct {
 	Lease time.Duration
 	// Without allows the run to proceed without the lock if too few masters are left for a quorum.
 	Without bool
-	// Break lists the runs to take the lock from.
+	// Break lists the IDs of runs from which the lock is taken by force.
 	Break []string
 }
 
@@ -45,14 +45,15 @@ type LockRequest struct {
 type Lock struct {
 	client  *Client
 	lease   *lock.Lease
-	run     history.Run
-	started chan struct{} // closed once the start is recorded; nil until the run starts
+	run     history.Run   // this run's entry in the run history on the masters
+	started chan struct{} // closed once the history has the run's start; nil until the run starts
 
 	mu         sync.Mutex
-	resetHosts []string // hosts on which only the lock's files are left
+	resetHosts []string // hosts that this run has reset; Release deletes the lock's files from them
 }
 
-// LockBasis is the observation on which a run decided to acquire the lock: a *Plan or a LockState.
+// LockBasis is what a run has read from the masters before it acquires the lock: a *Plan or a LockState. It lets
+// the run detect whether another run has held the lock since.
 type LockBasis interface {
 	// lockMasters returns the masters that store the lock.
 	lockMasters(*Client) lock.Fleet
@@ -89,7 +90,8 @@ func newRunID() string {
 // Context is canceled when the run is stopped or the lock is lost.
 func (l *Lock) Context() context.Context { return l.lease.Context() }
 
-// Stale reports whether another run may have changed the cluster since a plan was made.
+// Stale reports whether another run may have changed the cluster since the plan was made. The plan is current if no
+// other run has held the lock since (Fresh), or if it was made while this lock was held.
 func (l *Lock) Stale(p *Plan) bool { return !l.lease.Fresh && p.madeUnder != l }
 
 // recordTimeout limits recording a run and releasing the lock, which also happen after a run was stopped.

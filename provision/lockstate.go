@@ -18,7 +18,7 @@ type LockState struct {
 	// Away has the error of each master whose claim could not be read.
 	Away map[string]error
 
-	unconnected map[string]error
+	unconnected map[string]error // the error of each host to which no SSH connection could be opened
 }
 
 // ReadLock connects to the masters and reads the lock. It changes nothing and needs no cluster.
@@ -51,8 +51,8 @@ func (s LockState) lockMasters(c *Client) lock.Fleet { return c.lockMasters(s.un
 
 func (s LockState) lastHolder(*Client) lock.Observation { return s.Observation() }
 
-// lockMasters returns the inventory's masters that are connected and have no error in leftOut. For each other
-// master it records the reason, from leftOut or else from causes.
+// lockMasters returns a lock client for the inventory's masters that are connected and have no error in leftOut.
+// For each other master it records the reason, from leftOut or else from causes.
 func (c *Client) lockMasters(leftOut, causes map[string]error) (f lock.Fleet) {
 	for _, m := range c.cluster.KubeMasters {
 		f.Declared = append(f.Declared, m.Name)
@@ -69,6 +69,8 @@ func (c *Client) lockMasters(leftOut, causes map[string]error) (f lock.Fleet) {
 // show half of that run's changes.
 func (c *Client) Contended(ctx context.Context, p *Plan) bool {
 	then, now := p.lastHolder(c), p.lockMasters(c).Show(ctx)
+	// Each new holder gets a higher epoch. The last case is a run that held the lock during planning and has
+	// finished.
 	return now.Held || now.Entry.Epoch > then.Epoch || then.Held && now.Entry.Released
 }
 
@@ -77,7 +79,9 @@ func (c *Client) Contended(ctx context.Context, p *Plan) bool {
 func (p *Plan) lockMasters(c *Client) lock.Fleet {
 	f := c.lockMasters(p.Unreachable, p.found.State.Unreachable)
 	f.Actual = p.found.State.Masters
-	for _, n := range p.proposal.Leaving { // a master counts toward the lock's quorum until it is removed
+	// A master counts toward the lock's quorum until it is removed, so add those being removed that the inventory
+	// no longer lists (!Named) and that drover is connected to (Reached).
+	for _, n := range p.proposal.Leaving {
 		if n.Master && !n.Named && n.Reached {
 			f.Masters = append(f.Masters, c.fleet.Claims(n.Name))
 		}
@@ -85,13 +89,15 @@ func (p *Plan) lockMasters(c *Client) lock.Fleet {
 	return f
 }
 
+// lastHolder returns the state of the lock when the plan was made. The client's own claim does not count as held.
 func (p *Plan) lastHolder(c *Client) lock.Observation {
 	seen := p.claims()
 	seen.Held = seen.Held && (c.lock == nil || c.lock.lease.Epoch != seen.Epoch) // not the client's own claim
 	return seen
 }
 
-// claims returns the state of the lock in the masters' probes.
+// claims returns the state of the lock according to the files that were read from the masters during planning. That
+// includes masters being removed that the inventory no longer lists.
 func (p *Plan) claims() lock.Observation {
 	var texts []map[string]string
 	for _, m := range p.found.Cluster.KubeMasters {

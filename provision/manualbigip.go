@@ -13,9 +13,9 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// manualBigIPs returns the commands that the operator must enter on manually configured BIG-IPs. Hosts that
-// this run does not target are assumed to have established BGP sessions, so that no suggested command resets
-// one.
+// manualBigIPs returns the commands that the operator must enter on BIG-IPs whose BGP configuration drover does not
+// manage. If the run covers only some hosts, the others are assumed to have established BGP sessions, so that no
+// suggested command resets one.
 func manualBigIPs(found assess.Result, p plan.Plan, run []report.Outcome) []plan.ByHand {
 	if len(found.Scope.Targets) == 0 {
 		return nil
@@ -30,6 +30,8 @@ func manualBigIPs(found assess.Result, p plan.Plan, run []report.Outcome) []plan
 			others = append(others, h.Name)
 		}
 	}
+	// With no session up, the commands are the BIG-IP's whole BGP configuration, which would reset the sessions of
+	// the other hosts. Replace them with commands that only add the missing neighbors.
 	for i, one := range all {
 		if f5, known := found.Cluster.BigIP(one.BigIP); known && len(one.Up) == 0 {
 			all[i].Enter = append([]string{}, bgp.ByHand(bgp.New(found.Cluster, f5), others, one.Missing)...)

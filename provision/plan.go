@@ -32,9 +32,9 @@ type Plan struct {
 	Unseen      []string // the warnings about parts of the cluster that could not be observed
 	Waiting     []string // the warnings about a pending upgrade
 
-	found     assess.Result
-	proposal  *operation.Proposal
-	madeUnder *Lock // the client's lock at the time of the observation, if any
+	found     assess.Result       // the observed state
+	proposal  *operation.Proposal // the desired state, from the operation
+	madeUnder *Lock               // the client's lock at the time of the observation, if any
 }
 
 // UnreachedMastersError means that no cluster is created because unreachable masters may already belong to one.
@@ -68,7 +68,8 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error)
 	}, err
 }
 
-// Inspect observes the cluster for a read-only command. What Plan would refuse is part of the result, not an error.
+// Inspect observes the cluster for a read-only command such as `drover status`. Conditions under which Plan would
+// fail, because the hosts must not be changed, are part of the result and not an error.
 func (c *Client) Inspect(ctx context.Context) (*status.Observation, error) {
 	found, render, err := c.observe(ctx, apply.Operation{}, true)
 	if err != nil {
@@ -87,8 +88,9 @@ func (c *Client) Inspect(ctx context.Context) (*status.Observation, error) {
 	}, nil
 }
 
-// observe reads the state of the hosts that an operation affects. If the result shows that the operation
-// affects further hosts, it starts again with those included.
+// observe reads the state of the hosts that an operation affects. If the result shows that the operation affects
+// further hosts, it starts again with those included. With inspect, reasons to refuse a change are part of the
+// result, not errors. The returned rendering builds the desired resources from the inventory.
 func (c *Client) observe(ctx context.Context, o operation.Operation, inspect bool) (assess.Result, *rendering, error) {
 	c.closeAPI()
 	scope := o.Scope(c.cluster, c.last)
@@ -139,7 +141,7 @@ func (c *Client) propose(ctx context.Context, o operation.Operation, found asses
 		return proposal, nil
 	}
 	full := fleet.WithUnreachable(leftOut(found, proposal), err)
-	if found.Scope.SkipUnreachable { // show their errors, but do not let them decide the exit code
+	if found.Scope.SkipUnreachable { // show the hosts' errors, but do not let them decide the exit code
 		return nil, fmt.Errorf("%w%s", err, strings.TrimPrefix(full.Error(), err.Error()))
 	}
 	return nil, full
@@ -156,9 +158,10 @@ func leftOut(found assess.Result, p *operation.Proposal) map[string]error {
 
 // Checks returns the checks to run before a plan is applied, in order. The first that finds an error stops the run.
 func (c *Client) Checks(p *Plan) []readiness.PlanCheck {
+	// The first check only reports the problems that the operation found while planning.
 	own := func(context.Context, plan.Plan) (diag.Problems, error) { return p.proposal.Problems, nil }
 	checks := []readiness.PlanCheck{{Run: own, Preview: own}}
-	if p.found.Scope.AnyState {
+	if p.found.Scope.AnyState { // a reset must work in any state, so capacity and preflight are not checked
 		return checks
 	}
 	return append(checks, readiness.PlanChecks(c.source(p.found.Cluster), p.found, p.proposal.Wanted)...)

@@ -13,11 +13,15 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
+// This file keeps track of machines that leave the cluster: it builds their entries for the run history on the
+// masters, and deletes the files of drover's cluster lock from those that were reset (wiped of drover's
+// components).
+
 // machinesToRemove returns the machines that leave the cluster, for the run history that is stored on the
 // masters.
 func (p *Plan) machinesToRemove() (all []history.Machine) {
 	for _, n := range p.proposal.Leaving {
-		if n.Former == nil { // a replaced host stays in the inventory
+		if n.Former == nil { // Former is set for a replaced host, which stays in the inventory
 			all = append(all, history.Machine{Name: n.Name, ID: cmp.Or(p.found.State.MachineID(n.Name), p.found.State.Probes[n.Name].MachineID), Address: n.Address})
 		}
 	}
@@ -38,7 +42,9 @@ func alreadyReset(p plan.Plan) (names []string) {
 // history records them, so that drover can warn when another machine gets the same name.
 func (p *Plan) removedWithoutReset() (all []history.Machine) {
 	for _, n := range p.proposal.Leaving {
-		if !n.Reached && !n.Ended { // if Ended, an earlier run has already recorded the machine
+		// Without an SSH connection (Reached), a machine cannot be reset. Ended means that an earlier run has
+		// deleted its Node, and has already recorded the machine.
+		if !n.Reached && !n.Ended {
 			all = append(all, history.Machine{Name: n.Name, ID: p.found.State.MachineID(n.Name)})
 		}
 	}
@@ -48,6 +54,7 @@ func (p *Plan) removedWithoutReset() (all []history.Machine) {
 // removedMachines returns the machines that the run removed without a reset, and those that it reset.
 func (p *Plan) removedMachines(r report.Report, resetHosts []string) []history.Machine {
 	done := doneIDs(r)
+	// Keep only the machines whose Node this run has deleted. "former-node" is that step for a replaced machine.
 	all := slices.DeleteFunc(p.removedWithoutReset(), func(m history.Machine) bool {
 		id := func(kind string) string { return string(plan.NewID(plan.ClusterHost, kind, m.Name)) }
 		return !slices.Contains(done, id("node")) && !slices.Contains(done, id("former-node"))

@@ -14,7 +14,8 @@ import (
 const rollbackTimeout = 10 * time.Second
 
 // rollBack handles the nodes that the run failed to drain or remove: it uncordons them if the operator asked for
-// that, and describes the state of each. One stuck node can leave several others cordoned.
+// that, and returns a description of the state of each. It covers all of the plan's nodes, because one stuck node
+// can leave several others cordoned.
 func rollBack(ctx context.Context, p *Plan, r report.Report) []string {
 	done, untouched := map[plan.ID]bool{}, map[plan.ID]bool{}
 	for _, c := range p.Changes {
@@ -22,8 +23,9 @@ func rollBack(ctx context.Context, p *Plan, r report.Report) []string {
 	}
 	for _, o := range r.Outcomes {
 		done[o.Change.ID] = o.Kind == report.Done
-		untouched[o.Change.ID] = o.Kind == report.Skipped || o.Kind == report.Left
+		untouched[o.Change.ID] = o.Kind == report.Skipped || o.Kind == report.Left // never started
 	}
+	// Goals lists the nodes to take out of service, and l.Done is the last step for each. Keep the unfinished ones.
 	left := slices.DeleteFunc(slices.Clone(p.proposal.Goals), func(l removal.Leaving) bool { return done[l.Done] })
 	// Roll back even if the run was canceled. If the cluster lock was lost, the nodes' state can still be
 	// read.
@@ -31,6 +33,8 @@ func rollBack(ctx context.Context, p *Plan, r report.Report) []string {
 	defer cancel()
 	var states []string
 	for _, l := range left {
+		// l.Takes are the irreversible steps, such as resetting the host. Once one has begun, the node is not
+		// uncordoned.
 		begun := slices.ContainsFunc(l.Takes, func(id plan.ID) bool {
 			_, planned := done[id]
 			return planned && !untouched[id]

@@ -17,9 +17,10 @@ type Snapshot struct {
 	Away map[string]error `json:"-"`
 }
 
-// Snapshot takes an etcd snapshot on a master. If the path "to" is not empty, it also downloads the snapshot
-// there. It needs the cluster lock because it stores a file on the master. It bypasses planning (package
-// operation), so that it works in any state of the hosts as long as one master's etcd is usable.
+// Snapshot takes an etcd snapshot on a master. If the path "to" is not empty, it also downloads the snapshot there.
+// It needs the cluster lock because it stores a file on the master. It bypasses planning (package operation), so
+// that it works in any state of the hosts as long as one master's etcd is usable. s supplies the masters that could
+// not be reached.
 func (l *Lock) Snapshot(s LockState, to string) (Snapshot, error) {
 	l.recordStart()
 	out, err := l.takeSnapshot(l.Context(), s.unconnected, to)
@@ -51,6 +52,8 @@ func (l *Lock) takeSnapshot(ctx context.Context, unreachable map[string]error, t
 		if to == "" {
 			return out, nil
 		}
+		// The snapshot contains the cluster's Secrets. SecretsReader fails if sudo on the master would log the
+		// output.
 		master, err := l.client.fleet.SecretsReader(ctx, m.Name)
 		if err != nil {
 			return out, err

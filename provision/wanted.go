@@ -34,7 +34,7 @@ func newRendering(c *Client, scope observed.Scope) (*rendering, error) {
 	return &rendering{Result: assess.Result{Cluster: c.cluster, Scope: scope, State: &observed.State{}}, client: c, bundle: bundle}, err
 }
 
-// beforeProbes returns the resources that the probes have to read.
+// beforeProbes renders the desired resources from the inventory alone. They determine what the probes read.
 func (w *rendering) beforeProbes(ctx context.Context) resource.Set {
 	if !w.Scope.Changes() {
 		return resource.Set{}
@@ -47,6 +47,8 @@ func (w *rendering) beforeProbes(ctx context.Context) resource.Set {
 
 // afterProbes renders again if the cluster has other versions than assumed. It returns why rendering failed.
 func (w *rendering) afterProbes(ctx context.Context, found assess.Result) error {
+	// found.Cluster is a modified copy of the inventory if the running versions differ, so the pointers are
+	// compared.
 	otherVersions := found.Cluster != w.Cluster
 	w.Result, w.wanted.Known = found, found.State.API.Objects
 	if otherVersions {
@@ -56,7 +58,7 @@ func (w *rendering) afterProbes(ctx context.Context, found assess.Result) error 
 	return w.err
 }
 
-// final returns the renderer for the operation.
+// final returns the renderer from which the operation gets its desired resources, using the results of the probes.
 func (w *rendering) final(ctx context.Context, found assess.Result) (desired.Renderer, error) {
 	w.Result = found
 	return w.renderer(ctx, found.Unreachable)
@@ -68,6 +70,7 @@ func (w *rendering) assumed(ctx context.Context) (resource.Set, error) {
 	if err != nil {
 		return resource.Set{}, err
 	}
+	// Targets are the hosts to reconcile with the inventory. A pure removal has none.
 	if len(w.Scope.Targets) > 0 {
 		return r.All()
 	}
@@ -77,7 +80,8 @@ func (w *rendering) assumed(ctx context.Context) (resource.Set, error) {
 	return resource.Set{}.With(rs...).With(desired.Peerings(r.Inputs)...), err
 }
 
-// assumedOfHosts renders the hosts' resources without releases.
+// assumedOfHosts is the fallback if assumed fails. It renders only the hosts' resources, which need neither the
+// digests of releases nor Calico's manifest.
 func (w *rendering) assumedOfHosts() resource.Set {
 	rs, _ := desired.Hosts(w.inputs(nil)) // the full rendering reports errors
 	return resource.Set{}.With(rs...)
@@ -87,6 +91,7 @@ func (w *rendering) assumedOfHosts() resource.Set {
 // unreachable hosts, and is nil before the probes.
 func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desired.Renderer, err error) {
 	r.Inputs = w.inputs(away)
+	// The command covers only some hosts. The others are treated as unreachable, so they get no resources.
 	if w.Scope.Partial(w.Cluster) {
 		r.Only = func(name string) bool { return w.Scope.Targets[name] }
 		r.Away = func(name string) bool {
@@ -99,15 +104,18 @@ func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desi
 		return r, nil
 	}
 	r.Lock, r.CalicoManifest, err = w.artifacts(ctx)
-	if away != nil && w.isAsAssumed() && r.Lock.Check(artifact.All(w.Cluster)) == nil { // otherwise digests come from the hosts
+	// Reuse the first rendering if it is still valid. That needs a complete lock file (the pinned digests of
+	// releases), because missing digests are taken from the hosts.
+	if away != nil && w.isAsAssumed() && r.Lock.Check(artifact.All(w.Cluster)) == nil {
 		r.Before = &w.wanted
 	}
 	return r, err
 }
 
-// isAsAssumed reports whether the first rendering is still valid. It is always false for an upgrade, whose
-// systemd units must be rendered with rollback enabled even if an interrupted run has already switched every
-// program.
+// isAsAssumed reports whether the first rendering is still valid. That requires a run on all hosts with none
+// unreachable, no master joining, no machine leaving or replaced, no members missing from the inventory (Kept), no
+// kubelet reservations, and the same versions on all hosts. It is always false for an upgrade, whose systemd units
+// must be rendered with rollback enabled even if an interrupted run has already switched every program.
 func (w *rendering) isAsAssumed() bool {
 	return !w.Scope.Upgrades && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Empty() &&
 		!w.Scope.Partial(w.Cluster) && !w.Cluster.Capacity.Reserves() && !versions.Mixed(w.Cluster, w.State.Probes)
@@ -153,7 +161,7 @@ func (w *rendering) artifacts(ctx context.Context) (artifact.Lock, []byte, error
 	}
 	if err != nil {
 		if missing := (*artifact.MissingError)(nil); errors.As(err, &missing) {
-			missing.Unwritten = w.Cluster != w.client.cluster
+			missing.Unwritten = w.Cluster != w.client.cluster // some versions are the cluster's, not the inventory's
 		}
 		return lock, nil, err
 	}

@@ -19,6 +19,7 @@ func main() {
 	signal.Ignore(syscall.SIGPIPE)
 	// The log messages of client-go are of no use to operators.
 	klog.SetLogger(logr.Discard())
+	// The first signal cancels ctx, so that drover stops in an orderly way. The cause determines the exit code.
 	ctx, cancel := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)

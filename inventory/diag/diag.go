@@ -58,15 +58,15 @@ type Problem struct {
 	Measured string // the value that a check measured, if any; for scripts
 	Wanted   string // the value that the check requires
 	Severity Severity
-	At       *Range
+	At       *Range // the position in the inventory, if any
 	Source   string // the line at the start of At; empty if unknown or secret
-	Err      error
+	Err      error  // the underlying error, if any
 }
 
 // Stops reports whether the problem keeps a run from starting.
 func (p Problem) Stops() bool { return p.Severity == Error && p.Waived == "" }
 
-// Text returns the summary, with the flag that permits the problem.
+// Text returns the summary, and names the flag that lets the run proceed anyway if there is one.
 func (p Problem) Text() string {
 	if p.Override == "" {
 		return p.Summary
@@ -123,7 +123,7 @@ func (ps Problems) Err() error {
 	return ps
 }
 
-// HasErrors reports whether one of the problems is an error.
+// HasErrors reports whether one of the problems is an error that is not waived.
 func (ps Problems) HasErrors() bool {
 	return slices.ContainsFunc(ps, Problem.Stops)
 }

@@ -78,9 +78,10 @@ func width(s string) int {
 	return n
 }
 
+// joins reports whether c takes no column of its own: a combining mark or an invisible format character.
 func joins(c rune) bool { return unicode.In(c, unicode.Mn, unicode.Me, unicode.Cf) }
 
-// printable replaces control characters, which could change the terminal.
+// printable replaces control characters, which a terminal could interpret as commands.
 func printable(s string) string {
 	return strings.Map(func(c rune) rune {
 		if c != '\t' && unicode.IsControl(c) {

@@ -82,7 +82,7 @@ func repository(t testing.TB) string {
 // word matches a word or an inline code span. Line breaks never split one.
 var word = regexp.MustCompile("(?:`[^`]*`|\\S)+")
 
-// Wrap breaks text into lines of at most 100 characters.
+// Wrap breaks text into lines of at most 100 characters, each of which begins with indent.
 func Wrap(text, indent string) string {
 	var lines []string
 	line := indent

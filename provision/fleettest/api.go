@@ -38,14 +38,14 @@ type api struct {
 	fleet *Fleet
 
 	mu      sync.Mutex
-	objects map[kind]map[string]object // by namespace/name
-	last    int                        // resource version
-	writes  int                        // number of write requests
-	fault   hosttest.Fault             // the pending fault; see InjectWrite
-	servers map[string]*httptest.Server
+	objects map[kind]map[string]object  // by namespace/name
+	last    int                         // the most recent resourceVersion
+	writes  int                         // number of write requests
+	fault   hosttest.Fault              // the failure to inject into a write request
+	servers map[string]*httptest.Server // by address:port; started on first use
 
-	watcher  atomic.Pointer[func(string)] // see Watch
-	webhook  atomic.Pointer[string]       // see DeadWebhook
+	watcher  atomic.Pointer[func(string)] // called with "METHOD PATH" before each request
+	webhook  atomic.Pointer[string]       // patches to paths that contain it fail, as with a dead webhook
 	requests atomic.Int64
 }
 
@@ -123,6 +123,8 @@ func (a *api) dial(ctx context.Context, h *Host, port string) (net.Conn, error) 
 	return (&net.Dialer{}).DialContext(ctx, "tcp", s.Listener.Addr().String())
 }
 
+// server returns the TLS server for a port of h, and starts it on first use. cert and ca name files in h's PKI
+// directory.
 func (a *api) server(h *Host, port string, handler http.Handler, cert, ca string) (*httptest.Server, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -146,7 +148,7 @@ func (a *api) server(h *Host, port string, handler http.Handler, cert, ca string
 	return s, nil
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP answers one request. An injected fault replaces the response, before or after the request takes effect.
 func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -175,6 +177,7 @@ func respond(w http.ResponseWriter, code int, answer any) {
 	_ = json.NewEncoder(w).Encode(answer)
 }
 
+// answer carries out a request, and returns the HTTP status and the response body.
 func (a *api) answer(r *http.Request, body []byte) (int, any) {
 	path := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
 	if path[0] == "readyz" {
@@ -213,7 +216,7 @@ func (a *api) answer(r *http.Request, body []byte) (int, any) {
 		if have == nil {
 			return failure(http.StatusNotFound, "NotFound", key)
 		}
-		if k == pods && a.stays(key, body) {
+		if k == pods && a.stays(key, body) { // a pod on a dead node stays Terminating
 			return http.StatusOK, have
 		}
 		a.remove(k, key)
@@ -322,7 +325,7 @@ func (a *api) list(k kind, namespace, selector string) object {
 		}
 	}
 	switch {
-	case k.kind == "BlockAffinity":
+	case k.kind == "BlockAffinity": // this kind and node Leases are derived from the hosts, not stored
 		items = a.blocks(k)
 	case k.kind == "Lease" && namespace == "kube-node-lease":
 		items = a.leases(k)
@@ -337,12 +340,12 @@ func (a *api) withStatus(k kind, o object) object {
 	switch k.kind {
 	case "Node":
 		h := a.fleet.Host(name)
-		if h == nil || !h.joined.Load() && !h.dead.Load() && !h.wiped.Load() {
+		if h == nil || !h.joined.Load() && !h.dead.Load() && !h.wiped.Load() { // its kubelet has never reported
 			return o
 		}
 		ready := "True"
 		switch {
-		case h.dead.Load(), h.wiped.Load():
+		case h.dead.Load(), h.wiped.Load(): // powered off or reset: no more heartbeats
 			ready = "Unknown"
 		case h.notReady.Load():
 			ready = "False"

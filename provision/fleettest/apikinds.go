@@ -43,6 +43,7 @@ func builtin() []kind {
 	}
 }
 
+// definitions is the kind of CustomResourceDefinitions.
 var definitions = kind{"apiextensions.k8s.io", "v1", "CustomResourceDefinition", "customresourcedefinitions", false}
 
 // kinds returns the built-in kinds and those of all CRDs. The caller holds a.mu.
@@ -108,6 +109,7 @@ func discovered(path []string, kinds []kind) (object, bool) {
 	return nil, false
 }
 
+// resources returns the discovery document of one API group version.
 func resources(group, version string, kinds []kind) object {
 	list := []any{}
 	for _, k := range kinds {

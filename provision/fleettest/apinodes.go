@@ -6,6 +6,10 @@ import (
 	"time"
 )
 
+// This file derives two kinds of objects of the simulated API from the state of the simulated hosts. A host is
+// "joined" while its kubelet runs with a certificate. It is "dead" if it had joined and then lost power, and
+// "wiped" if it had joined and was then reset.
+
 // leases returns a freshly renewed Lease for each running kubelet.
 func (a *api) leases(k kind) []any {
 	items := []any{}
@@ -20,8 +24,9 @@ func (a *api) leases(k kind) []any {
 	return items
 }
 
-// blocks returns Calico's BlockAffinity for each node that has joined. A block stays until its Node
-// is deleted, even if the machine was replaced.
+// blocks returns Calico's BlockAffinity, the claim on a block of pod addresses, for each node that has joined. A
+// block stays until its Node is deleted, even if the machine was replaced (h.former is then the UID of the previous
+// machine's Node).
 func (a *api) blocks(k kind) []any {
 	items := []any{}
 	for i, h := range a.fleet.Hosts {
@@ -36,5 +41,5 @@ func (a *api) blocks(k kind) []any {
 	return items
 }
 
-// blockOf returns the pod address block of the i-th host.
+// blockOf returns the pod address block of the i-th host: the i-th /26 of 10.128.0.0/9.
 func blockOf(i int) string { return fmt.Sprintf("10.%d.%d.%d/26", 128+i>>10, i>>2&255, i&3<<6) }

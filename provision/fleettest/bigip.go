@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// BigIP is a simulated BIG-IP: a routing shell that stores its configuration and derives sessions
-// and routes from it. Fleet.Save does not include it.
+// BigIP is a simulated F5 BIG-IP: a routing shell (imish) that stores its configuration and derives BGP sessions
+// and routes from it. Snapshots taken with Fleet.Save do not include it.
 type BigIP struct {
 	Name, Address string
 	Machine       *hosttest.Host
@@ -50,6 +50,7 @@ func (b *BigIP) hcl() string {
 // Config returns the statements of the running configuration.
 func (b *BigIP) Config() []string { return statements(b.Machine.State()) }
 
+// statements returns the lines of the running configuration in s.
 func statements(s hosttest.State) []string {
 	return strings.FieldsFunc(s.Files[runningConfig].Content, func(r rune) bool { return r == '\n' })
 }
@@ -58,7 +59,7 @@ func statements(s hosttest.State) []string {
 // configuration statements from stdin.
 func (b *BigIP) imish(s *hosttest.State, c hosttest.Call) host.Result {
 	config := statements(*s)
-	if len(c.Argv) == 3 {
+	if len(c.Argv) == 3 { // no -e: stdin has configuration statements
 		text := strings.Join(enter(config, string(c.Stdin)), "\n")
 		if err := s.Put(runningConfig, text, 0o600, "root:root"); err != nil {
 			return host.Result{Exit: 1, Stderr: []byte(err.Error())}
@@ -79,7 +80,7 @@ func (b *BigIP) imish(s *hosttest.State, c hosttest.Call) host.Result {
 // enter returns config with the entered statements applied. The statements of the BGP process are
 // indented and come last.
 func enter(config []string, entered string) []string {
-	inside := ""
+	inside := "" // the indentation: one space within "router bgp"
 	for line := range strings.Lines(entered) {
 		words := strings.Fields(line)
 		line = inside + strings.Join(words, " ")
@@ -115,7 +116,7 @@ func undone(have, no []string) bool {
 	return len(have) >= len(no) && slices.Equal(have[:len(no)], no)
 }
 
-// sameSetting reports whether a statement replaces another one.
+// sameSetting reports whether the newly entered statement now replaces the existing statement have.
 func sameSetting(have, now []string) bool {
 	if now[0] == "neighbor" {
 		return len(have) > 2 && slices.Equal(have[:3], now[:3])
@@ -134,6 +135,8 @@ func (b *BigIP) peers(config []string) (all []*Host, up map[*Host]bool) {
 	return all, up
 }
 
+// neighbors prints the output of "show ip bgp neighbors". A session is established if its host has joined the
+// cluster.
 func (b *BigIP) neighbors(config []string) string {
 	var out strings.Builder
 	all, up := b.peers(config)
@@ -153,7 +156,7 @@ func (b *BigIP) neighbors(config []string) string {
 func (b *BigIP) routes(config []string) string {
 	var out, services strings.Builder
 	_, up := b.peers(config)
-	kept := b.fleet.Nodes()
+	kept := b.fleet.Nodes() // by node name: whether it is "cordoned" or "excluded"
 	for i, h := range b.fleet.Hosts {
 		if !up[h] {
 			continue

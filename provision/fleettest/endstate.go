@@ -63,6 +63,7 @@ func arrow(target string) string {
 	return " -> " + target
 }
 
+// essence returns the Essence of a regular file after a space, and "" for other kinds of files.
 func essence(name string, f hosttest.File) string {
 	if f.Kind != hosttest.Regular {
 		return ""
@@ -70,7 +71,8 @@ func essence(name string, f hosttest.File) string {
 	return " " + Essence(name, f.Content)
 }
 
-// Essence reduces a file's content to what is equal in all clusters of one inventory.
+// Essence reduces a file's content to what is equal in all clusters built from one inventory: a certificate to its
+// names and usages, a key to whether it exists, and anything else to a digest of its stable parts.
 func Essence(name, content string) string {
 	switch {
 	case strings.HasSuffix(name, ".crt"), strings.HasSuffix(name, ".pem"):
@@ -104,6 +106,7 @@ func stableDigest(text string) string {
 	return fmt.Sprintf("%.12s", digest(volatile.ReplaceAllString(text, "…")))
 }
 
+// certificate describes a PEM certificate without its key, serial number and validity period.
 func certificate(text string) string {
 	block, _ := pem.Decode([]byte(text))
 	if block == nil {
@@ -157,7 +160,7 @@ func SpecDigest(o map[string]any) string {
 	return stableDigest(string(text))
 }
 
-// UID returns the UID of a cluster-scoped object, or "" if it does not exist.
+// UID returns the UID of the cluster-scoped object with this kind (of) and name, or "" if it does not exist.
 func (cp *controlPlane) UID(of, name string) string {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()

@@ -24,10 +24,10 @@ type etcds struct {
 
 	mu      sync.Mutex
 	members []etcdMember
-	last    uint64
+	last    uint64   // the most recently assigned member ID
 	changes []string // descriptions of membership changes
 	due     int      // changes left until struck is called; 0 is never
-	struck  func()
+	struck  func()   // the test's callback; see StrikeEtcd
 }
 
 // etcdMember is one member. host is the machine with its data, or nil before its first start.
@@ -39,8 +39,10 @@ type etcdMember struct {
 	host    *Host
 }
 
+// peer returns the member's peer URL.
 func (m etcdMember) peer() string { return member(m.address, manifests.EtcdPeerPort) }
 
+// member returns the URL of a port of the member at address.
 func member(address string, port int) string {
 	return "https://" + net.JoinHostPort(address, strconv.Itoa(port))
 }
@@ -48,7 +50,8 @@ func member(address string, port int) string {
 // StopEtcd stops a host's etcd. It does not restart by itself.
 func (ms *machines) StopEtcd(name string) { ms.StopFormerEtcd(ms.Host(name)) }
 
-// StopFormerEtcd is StopEtcd for a machine whose name may have been taken over; see Supplant.
+// StopFormerEtcd is like StopEtcd, but takes the machine itself. That also works for an old machine whose name
+// Fleet.Supplant has given to a new one.
 func (cp *controlPlane) StopFormerEtcd(h *Host) {
 	h.Machine.Edit(func(s *hosttest.State) {
 		u := s.Units[manifests.EtcdUnit]
@@ -58,7 +61,8 @@ func (cp *controlPlane) StopFormerEtcd(h *Host) {
 	h.etcdRuns.Store(false)
 }
 
-// holdsEtcd reports whether a host has etcd data. It is true for a replaced machine.
+// holdsEtcd reports whether a host has etcd data. A machine that Fleet.Replace has destroyed (gone) still counts as
+// having it.
 func (h *Host) holdsEtcd() (holds bool) {
 	if h == nil || h.gone.Load() {
 		return h != nil
@@ -75,8 +79,8 @@ func (e *etcds) begin(h *Host, s *hosttest.State) error {
 	return err
 }
 
-// start resumes a member that has data. Without data, it joins as its environment file says,
-// provided that the file matches the member list.
+// start resumes the member on h if h has etcd data. Otherwise h joins with the initial cluster from etcd's
+// environment file, which must match the current member list.
 func (e *etcds) start(h *Host, s *hosttest.State) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -88,7 +92,7 @@ func (e *etcds) start(h *Host, s *hosttest.State) error {
 		return nil
 	}
 	env := s.Files[manifests.EtcdJoinPath].Content
-	initial := map[string]string{} // peer to name
+	initial := map[string]string{} // member names by peer URL
 	for one := range strings.SplitSeq(between(env, "ETCD_INITIAL_CLUSTER=", "\n"), ",") {
 		name, peer, _ := strings.Cut(one, "=")
 		initial[peer] = name
@@ -173,6 +177,8 @@ func (cp *controlPlane) StrikeEtcd(n int, do func()) {
 	cp.etcds.due, cp.etcds.struck = n, do
 }
 
+// changed applies the membership change do and logs it as what. It returns an error without a quorum, and fails the
+// test if the change breaks the quorum. strike is the callback of StrikeEtcd if that is now due, or nil.
 func (e *etcds) changed(what string, do func(members []etcdMember) ([]etcdMember, error)) (strike func(), err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

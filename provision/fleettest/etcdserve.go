@@ -20,8 +20,8 @@ type etcd struct {
 	pb.UnimplementedClusterServer
 	pb.UnimplementedMaintenanceServer
 	pb.UnimplementedKVServer
-	*etcds
-	host *Host
+	*etcds       // the membership, shared by all members
+	host   *Host // the machine that this member runs on
 }
 
 // newEtcd returns the handler of a member's client port: gRPC and the health endpoint.
@@ -66,7 +66,7 @@ func (e *etcd) MemberList(context.Context, *pb.MemberListRequest) (*pb.MemberLis
 	out := &pb.MemberListResponse{Header: e.header()}
 	for _, m := range e.list() {
 		one := &pb.Member{ID: m.id, IsLearner: m.learner, PeerURLs: []string{m.peer()}}
-		if m.host.holdsEtcd() {
+		if m.host.holdsEtcd() { // as in etcd, a member that has never started has no name and no client URLs
 			one.Name = m.name
 			one.ClientURLs = []string{member(m.address, manifests.EtcdClientPort)}
 		}

@@ -12,7 +12,9 @@ import (
 // snapshotDir is where masters store etcd snapshots.
 const snapshotDir = "/var/lib/drover/etcd-snapshots"
 
-// snapshot simulates a snapshot of a master's etcd.
+// snapshot simulates the script that saves a snapshot of a master's etcd. c.Argv[1] is the directory and c.Argv[2]
+// the file name. It writes a placeholder file and prints its status, size and digest, in the sections that drover
+// parses.
 func (h *Host) snapshot(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 9 || c.Argv[1] != snapshotDir {
 		return notSimulated(c)
@@ -31,7 +33,8 @@ func (h *Host) snapshot(s *hosttest.State, c hosttest.Call) host.Result {
 		len(content), digest(content))}
 }
 
-// readSnapshot simulates reading a snapshot from an offset.
+// readSnapshot simulates the script that prints the snapshot file c.Argv[1], starting at byte c.Argv[2]. As with
+// `tail -c +N`, the first byte is 1.
 func readSnapshot(s *hosttest.State, c hosttest.Call) host.Result {
 	at, err := strconv.Atoi(c.Argv[2])
 	f, there := s.Files[c.Argv[1]]

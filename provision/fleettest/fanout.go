@@ -13,14 +13,15 @@ import (
 )
 
 // copies simulates a host's part in fan-out, where hosts download release files from each other. It tracks the
-// files that the host serves, by URL path: "/NONCE/DIGEST".
+// files that the host serves, by URL path: "/NONCE/DIGEST". The nonce is a token that keeps other clients from
+// downloading the files.
 type copies struct {
 	// corrupt means that the served copies have wrong digests.
 	corrupt atomic.Bool
-	served  atomic.Int64
+	served  atomic.Int64 // number of downloads served
 
 	mu   sync.Mutex
-	have map[string]bool
+	have map[string]bool // the URL paths of the files on offer
 }
 
 // CorruptCopies makes the host serve corrupt copies from now on.
@@ -59,8 +60,8 @@ func (c *copies) end(*hosttest.State, hosttest.Call) host.Result {
 	return host.Result{}
 }
 
-// install simulates installing a release from the mirror, an upload or another host, and then
-// offering it to other hosts.
+// install simulates the script that installs a release file and then offers it to other hosts. The file comes from
+// another host, from drover's upload (the file .sent), or else from the mirror. The script's text shows which.
 func (h *Host) install(s *hosttest.State, script string) host.Result {
 	dir, sum := between(script, "mkdir -p ", "\n"), between(script, `if [ "$sum" != `, " ]")
 	if from, ok := peerURL(script); ok {

@@ -9,14 +9,17 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
+// This file lets tests save and restore a simulated fleet, and inject faults into its Kubernetes API.
+
 // Saved is a snapshot of a fleet.
 type Saved struct {
 	hosts   []savedHost
 	objects map[kind]map[string]object
-	last    int
+	last    int // the API's most recent resourceVersion
 	members []etcdMember
 }
 
+// savedHost is a host's part of Saved: its files and units, and the flags of the same names in Host.
 type savedHost struct {
 	state                hosttest.State
 	joined, serves, dead bool
@@ -83,9 +86,9 @@ func (cp *controlPlane) Writes() int {
 	return cp.api.writes
 }
 
-// InjectWrite injects a fault into the N-th write request from now, or into the first whose "METHOD
-// PATH" matches. A fault that cuts connections cuts SSH to all masters, because requests are
-// tunneled through them.
+// InjectWrite injects a fault into write request number fault.N from now, or into the first whose "METHOD PATH"
+// contains fault.Match. A fault that cuts connections cuts SSH to all masters, because requests are tunneled
+// through them.
 func (cp *controlPlane) InjectWrite(fault hosttest.Fault) {
 	cp.api.mu.Lock()
 	defer cp.api.mu.Unlock()
@@ -154,7 +157,7 @@ func (a *api) strike(fault hosttest.Fault, w http.ResponseWriter, r *http.Reques
 			h.Server.CutAll()
 		}
 	}
-	<-r.Context().Done()
+	<-r.Context().Done() // never respond
 }
 
 // RefuseAPI makes a master's API server refuse connections, although its unit is active.

@@ -43,17 +43,17 @@ type Fleet struct {
 	machines
 	BigIPs  []*BigIP
 	KeyFile string // the SSH key for root
-	// Settings is extra HCL for the inventory, and Artifacts for its artifacts block. The next Add
-	// writes them.
+	// Settings is extra HCL for the inventory, and Artifacts is extra HCL for the inventory's artifacts block. The
+	// next call of Add writes them to the file.
 	Settings, Artifacts string
-	// BrokenRelease is a program with a version that does not run: "kubelet 1.37.3".
+	// BrokenRelease names a program and version, such as "kubelet 1.37.3", whose unit fails to start.
 	BrokenRelease string
 
 	tb     testing.TB
 	conf   Config
-	key    ssh.PublicKey
-	known  []byte
-	mirror string
+	key    ssh.PublicKey // the public half of KeyFile
+	known  []byte        // the content of known_hosts
+	mirror string        // URL of the fake mirror for releases and images
 	// dropped are hosts that the inventory does not name any more.
 	dropped   []string
 	sshConfig []string // ssh_config entries for machines that are not in the inventory
@@ -65,7 +65,7 @@ type machines struct {
 	// Hosts are in the inventory's order, masters first.
 	Hosts []*Host
 	controlPlane
-	muted      atomic.Pointer[func()]
+	muted      atomic.Pointer[func()] // set by Mute while pods are unreachable
 	mu         sync.Mutex
 	byName     map[string]*Host
 	supplanted []*Host // still running after another machine took their name
@@ -186,6 +186,7 @@ func (cp *controlPlane) PowerOffFormer(old *Host) {
 	}
 }
 
+// replaceHost puts an empty machine at address in the place of old, under the same name.
 func (f *Fleet) replaceHost(old *Host, address string) {
 	name := old.Name
 	f.api.freezeStatus(name)

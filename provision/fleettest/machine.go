@@ -28,8 +28,8 @@ import (
 type Host struct {
 	Name, Address string
 	Master        bool
-	Machine       *hosttest.Host
-	Server        *hosttest.Server
+	Machine       *hosttest.Host   // its files, units and command handlers
+	Server        *hosttest.Server // its SSH server
 
 	// Swap is the active swap space in KiB. A kubelet does not start with swap.
 	Swap atomic.Int64
@@ -40,9 +40,9 @@ type Host struct {
 	fleet *Fleet
 	status
 
-	copies
+	copies // the release files that it serves to other hosts
 	puppetAgent
-	probe answer
+	probe answer // the cached output of the last probe script
 }
 
 // status is what a simulated host and its services are doing.
@@ -50,9 +50,9 @@ type status struct {
 	etcdRuns   atomic.Bool  // its etcd is up
 	joined     atomic.Bool  // its kubelet runs and has its certificate
 	serves     atomic.Bool  // its API server runs
-	gone       atomic.Bool  // it was replaced by another machine
+	gone       atomic.Bool  // Fleet.Replace has destroyed it
 	listens    atomic.Bool  // the preflight listener is running
-	dead       atomic.Bool  // it had joined, and has lost its power
+	dead       atomic.Bool  // it had joined, and has lost its power or its kubelet
 	wiped      atomic.Bool  // it had joined and was reset; its Node still exists
 	notReady   atomic.Bool  // its kubelet reports NotReady
 	heartbeats atomic.Int64 // counts kubelet starts; used as the heartbeat time
@@ -65,6 +65,8 @@ const (
 	memoryKiB = 8_000_000
 )
 
+// newHost creates an empty host behind an SSH server, with a handler for each script and command that drover sends.
+// A script is recognized by its first line ("# drover probe") or by its name ("drover-join").
 func newHost(f *Fleet, name, address string, master bool) *Host {
 	h := &Host{Name: name, Address: address, Master: master, fleet: f}
 	m := hosttest.New(f.tb, name)
@@ -92,9 +94,10 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 		return host.Result{Stdout: []byte("active\n")}
 	})
 	m.HandleScript("# drover fan-out end", h.copies.end)
-	bare := m.State()
+	bare := m.State() // the state to which a reset returns the host
 	m.HandleScript("# drover reset look", func(s *hosttest.State, _ hosttest.Call) host.Result { return traces(s, bare) })
 	m.HandleScript("# drover reset", func(s *hosttest.State, _ hosttest.Call) host.Result { return h.wipe(s, bare) })
+	// After a reset, this script removes the files of the cluster-wide lock and the run history.
 	m.Handle("drover-forget", func(s *hosttest.State, _ hosttest.Call) host.Result {
 		maps.DeleteFunc(s.Files, func(name string, _ hosttest.File) bool { return hosttest.OfLock(name) })
 		if len(s.Below(membership)) == 1 { // the directory itself
@@ -115,6 +118,7 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle("drover-retire", h.retire)
 	m.Handle("drover-life", life)
 	m.Handle("drover-policy", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
+	// This script asks how long a unit has been running. The answer is a day, without restarts.
 	m.Handle("drover-lasts", func(*hosttest.State, hosttest.Call) host.Result {
 		return host.Result{Stdout: []byte("NRestarts=0\nExecMainStartTimestampMonotonic=1000000\n86400.00 80000.00\n")}
 	})
@@ -145,7 +149,7 @@ func (f *Fleet) tunnel(ctx context.Context, addr string) (net.Conn, error) {
 			continue
 		}
 		conn, err := f.api.dial(ctx, h, port)
-		if err == nil || !h.listens.Load() {
+		if err == nil || !h.listens.Load() { // otherwise the preflight listener accepts the connection
 			return conn, err
 		}
 	}
@@ -157,7 +161,8 @@ func (f *Fleet) tunnel(ctx context.Context, addr string) (net.Conn, error) {
 	return near, nil
 }
 
-// bundle simulates the scripts that read the cluster's keys or sign with them.
+// bundle simulates the scripts that read the cluster's certificates and keys (the trust bundle) or sign with them.
+// It interprets their echo, cat and openssl lines.
 func bundle(s *hosttest.State, c hosttest.Call) host.Result {
 	var out strings.Builder
 	for line := range strings.Lines(string(c.Stdin)) {
@@ -217,8 +222,8 @@ func (h *Host) wrappedScript(s *hosttest.State, c hosttest.Call) host.Result {
 	return notSimulated(c)
 }
 
-// startNoted simulates starting a unit and, if the script does so, recording the digest of its
-// inputs.
+// startNoted simulates a script that starts a unit. Some such scripts also record a digest of the unit's inputs,
+// the files and binaries that it uses, so that drover knows when a restart is needed.
 func (h *Host) startNoted(s *hosttest.State, unit, script string) host.Result {
 	if begun := between(script, `    echo "`, "\n"); begun != "" {
 		return h.startBegun(s, unit, begun, strings.Contains(script, "\n  echo kept\n"))
@@ -234,6 +239,7 @@ func (h *Host) startNoted(s *hosttest.State, unit, script string) host.Result {
 	return host.Result{Stdout: []byte("noted\n")}
 }
 
+// notSimulated is the result of a call that a handler does not understand.
 func notSimulated(c hosttest.Call) host.Result {
 	return host.Result{Exit: 64, Stderr: fmt.Appendf(nil, "fleettest: %q is not simulated; add it\n%s", c.Argv, c.Stdin)}
 }

@@ -165,7 +165,8 @@ func (f *Fleet) DropKnown(name string) {
 	f.Drop(name)
 }
 
-// PowerOff makes a host unreachable and stops its services.
+// PowerOff makes a host unreachable and stops its services. If it had joined the cluster, it now counts as dead:
+// its Node stays, with the Ready condition Unknown.
 func (ms *machines) PowerOff(name string) {
 	h := ms.Host(name)
 	h.dead.Store(h.joined.Swap(false))
@@ -204,7 +205,7 @@ func (ms *machines) ResumeHeartbeats(name string) {
 // ReportNotReady makes a host's kubelet report NotReady.
 func (ms *machines) ReportNotReady(name string) { ms.Host(name).notReady.Store(true) }
 
-// life simulates the check for a running kubelet.
+// life simulates the script that reports whether a kubelet still runs on a machine that is being removed.
 func life(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 2 || c.Argv[1] != manifests.KubeletUnit {
 		return notSimulated(c)
@@ -309,7 +310,8 @@ func (a *api) reschedule(was object, set string) {
 	}
 }
 
-// traces simulates the script that lists what drover has installed.
+// traces simulates the script that lists what drover has installed: everything but Puppet that the empty host
+// (bare) did not have.
 func traces(s *hosttest.State, bare hosttest.State) host.Result {
 	var out strings.Builder
 	out.WriteString("\n@@drover-reset@@ traces\n")
@@ -348,7 +350,7 @@ func (h *Host) retire(s *hosttest.State, c hosttest.Call) host.Result {
 	}
 	running := ""
 	for _, name := range c.Argv[3:] {
-		_, noted := s.Files[c.Argv[2]+"/"+name+".drover"]
+		_, noted := s.Files[c.Argv[2]+"/"+name+".drover"] // drover has recorded a start of the unit
 		if u := s.Units[name]; noted && u.Active {
 			running += " " + name
 			if c.Argv[1] == "stop" {

@@ -51,11 +51,12 @@ func (cp *controlPlane) Annotations(name string) map[string]any {
 	return notes
 }
 
-// DelayRoutes makes the next queries of a host find no routes to the pods on other hosts.
+// DelayRoutes makes the named host show no routes to the pods on other hosts, for the given number of `ip route`
+// calls.
 func (ms *machines) DelayRoutes(name string, queries int) { ms.Host(name).late.Store(int32(queries)) }
 
-// routes simulates `ip route`. It fails the test if a host without routes already receives service
-// traffic.
+// routes simulates `ip route`. While DelayRoutes withholds the routes, the Node must be excluded from load
+// balancing, or it would receive service traffic that it cannot forward. Otherwise the test fails.
 func (h *Host) routes(*hosttest.State, hosttest.Call) host.Result {
 	if h.late.Add(-1) >= 0 {
 		if at := h.fleet.Nodes()[h.Name]; !strings.Contains(at, "excluded") {

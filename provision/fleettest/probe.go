@@ -12,8 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// answer caches the last probe output of a host, so that benchmarks measure drover and not the
-// simulation.
+// answer caches the last probe output of a host, so that benchmarks measure drover and not the simulation. text is
+// reused while the script and the host's files, units and sysctls are unchanged.
 type answer struct {
 	script string
 	files  map[string]hosttest.File
@@ -39,6 +39,7 @@ func (h *Host) probed(s *hosttest.State, c hosttest.Call) host.Result {
 	return host.Result{Stdout: text}
 }
 
+// machineID returns the content of /etc/machine-id. A replacement machine with the same name gets a new ID.
 func (h *Host) machineID() string {
 	if h.generation > 0 {
 		return digest(fmt.Sprint(h.Name, " ", h.generation))[:32]
@@ -77,6 +78,7 @@ func words(body, before, after string) []string {
 	return out
 }
 
+// probeOutput returns what the probe script would print on a real host in state s.
 func (h *Host) probeOutput(s *hosttest.State, script string) ([]byte, error) {
 	sections, err := probeSections(script)
 	if err != nil {
@@ -171,7 +173,7 @@ func inScope(s *hosttest.State, body string) []string {
 
 // printFile prints a file's metadata, its digest and, for the files that drover reads, its lines.
 func printFile(out *strings.Builder, name string, f hosttest.File) {
-	kind := 0x8000
+	kind := 0x8000 // the file type bits of st_mode: S_IFREG, S_IFDIR or S_IFLNK
 	switch f.Kind {
 	case hosttest.Directory:
 		kind = 0x4000
@@ -195,6 +197,7 @@ func printFile(out *strings.Builder, name string, f hosttest.File) {
 	}
 }
 
+// printUnit prints a unit's properties as `systemctl show` does.
 func printUnit(out *strings.Builder, s *hosttest.State, name string) {
 	u := s.Units[name]
 	load, active, enabled, file := "not-found", "inactive", "", manifests.UnitDir+"/"+name

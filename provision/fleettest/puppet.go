@@ -17,10 +17,10 @@ import (
 const (
 	puppetProgram = "/usr/bin/puppet"
 	puppetDir     = "/var/cache/puppet"
-	puppetRuns    = puppetDir + "/state/agent_catalog_run.lock"
-	puppetLock    = puppetDir + "/state/agent_disabled.lock"
+	puppetRuns    = puppetDir + "/state/agent_catalog_run.lock" // exists during an agent run
+	puppetLock    = puppetDir + "/state/agent_disabled.lock"    // exists while the agent is disabled
 	puppetNote    = membership + "/puppet.drover"
-	puppetTimer   = "drover-puppet-"
+	puppetTimer   = "drover-puppet-" // prefix of the timer's name; the run ID follows
 )
 
 // puppetAgent simulates the Puppet agent of a host.
@@ -118,6 +118,8 @@ func variable(script, name string) string {
 	return strings.Trim(between(script, "\n"+name+"=", "\n"), "'")
 }
 
+// agentState prints the lines in which drover's scripts report whether the agent is running or disabled. The boot
+// ID and PID namespace are placeholders.
 func agentState(s *hosttest.State, out *strings.Builder) {
 	out.WriteString("boot b\nspace pid:[1]\n")
 	if f, runs := s.Files[puppetRuns]; runs {
@@ -158,7 +160,7 @@ func (a *puppetAgent) puppetDisable(s *hosttest.State, c hosttest.Call) host.Res
 	out.WriteString("\n@@drover-puppet@@ agent\n")
 	reason := agentDisabled(*s)
 	old, ours := strings.CutPrefix(reason, "drover run ")
-	if ours {
+	if ours { // take over from an earlier drover run; an operator's reason is kept
 		old, _, _ = strings.Cut(old, ":")
 		delete(s.Units, puppetTimer+old+".timer")
 		delete(s.Files, puppetLock)
@@ -178,7 +180,8 @@ func (a *puppetAgent) puppetDisable(s *hosttest.State, c hosttest.Call) host.Res
 	return host.Result{Stdout: []byte(out.String())}
 }
 
-// puppetEnable simulates the script that re-enables the agent.
+// puppetEnable simulates the script that re-enables the agent, provided that the run with the ID c.Argv[2] disabled
+// it.
 func puppetEnable(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 4 || c.Argv[1] != puppetLock || c.Argv[3] != puppetNote {
 		return notSimulated(c)
@@ -197,8 +200,8 @@ func puppetEnable(s *hosttest.State, c hosttest.Call) host.Result {
 	return host.Result{}
 }
 
-// factChanging simulates marking a host as being changed, which sets the mode of its Facter fact
-// file.
+// factChanging simulates the script that tells Puppet that drover is changing the host. The signal is the file mode
+// of drover's Facter fact file. The arguments are that file and the mode.
 func factChanging(s *hosttest.State, c hosttest.Call) host.Result {
 	if len(c.Argv) != 3 {
 		return notSimulated(c)

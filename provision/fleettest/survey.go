@@ -10,14 +10,15 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// surveyed simulates gathering facts on a host that passes preflight.
+// surveyed simulates the survey script, which gathers facts about a host's OS, hardware and disks for the preflight
+// checks. The answers describe a host that passes them. An empty section means that nothing was found.
 func (h *Host) surveyed(s *hosttest.State, _ hosttest.Call) host.Result {
 	var out, disks strings.Builder
 	for path, device := range map[string]string{"/": "sda", "/var": "sda", "/opt": "sda", "/var/lib/kubelet": "sda", "/var/lib/containerd": "sda", "/var/lib/etcd": "sdb"} {
 		at := map[string]string{"sda": "/", "sdb": "/var/lib/etcd"}[device]
 		fmt.Fprintf(&disks, "%s /dev/%s ext4 100000000 80000000 6400000 6000000 %s\n", path, device, at)
 	}
-	drove := ""
+	drove := "" // the section on what earlier drover runs left: here, the host's cluster membership
 	if _, member := s.Files[membership+"/cluster.drover"]; member {
 		drove = "member\ncluster=fleet\n"
 	}
@@ -40,8 +41,9 @@ func (h *Host) surveyed(s *hosttest.State, _ hosttest.Call) host.Result {
 	return host.Result{Stdout: []byte(out.String())}
 }
 
-// measured simulates measurements: 2 ms for a disk write and 0.3 ms for a ping. The disk of a
-// running etcd is skipped unless the script forces it.
+// measured simulates the script that measures a host for the capacity checks: a disk write takes 2 ms and a ping
+// 0.3 ms. The disk of a running etcd is skipped (section "live") unless the script forces the test. The sections
+// "before" and "after" are samples of /proc/stat.
 func (h *Host) measured(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	var out strings.Builder

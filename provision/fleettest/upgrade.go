@@ -8,6 +8,7 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
+// link returns a symlink to target.
 func link(s *hosttest.State, target string) hosttest.File {
 	return hosttest.File{Kind: hosttest.Symlink, Target: target, Mode: 0o777, Owner: "root:root", Mtime: s.Now}
 }
@@ -17,10 +18,11 @@ func link(s *hosttest.State, target string) hosttest.File {
 func switchRelease(s *hosttest.State, script string) host.Result {
 	dir, version := between(script, "\ncd ", "\n"), between(script, `"$(head -n 1 `, "/record.drover)")
 	record, wanted := s.Files[path.Join(dir, version, "record.drover")].Content, between(script, `" != `, " ]")
+	// The first line of record.drover is the digest of the release file that the version was unpacked from.
 	if archive, _, _ := strings.Cut(record, "\n"); archive != wanted {
 		return host.Result{Exit: 1, Stderr: []byte(dir + "/" + version + " is not the release that is wanted\n")}
 	}
-	if strings.Contains(script, " .previous\n") {
+	if strings.Contains(script, " .previous\n") { // keep the old version for a rollback
 		s.Files[path.Join(dir, "previous")] = s.Files[path.Join(dir, "current")]
 	}
 	s.Files[path.Join(dir, "current")] = link(s, version)

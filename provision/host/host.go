@@ -51,7 +51,8 @@ func Quote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// Then returns a last line for a shell script that continues with another script.
+// Then returns a line that ends a shell script by running another script in its place. Both scripts then take a
+// single SSH command.
 func Then(script string) string { return "exec sh -c " + Quote(script) + "\n" }
 
 // Result is the output and exit code of a command.
@@ -104,7 +105,7 @@ type Writer interface {
 	Upload(ctx context.Context, path string, content Content, meta FileMeta) error
 }
 
-// WriteProber is a Writer that can write and probe in one round trip.
+// WriteProber is a Writer that can write files and then inspect the host in one round trip.
 type WriteProber interface {
 	Writer
 	// WriteFilesThen is like WriteFiles, but then runs a read-only script and returns its output.
@@ -135,6 +136,7 @@ func remedy(stderr string) string {
 	return ""
 }
 
+// withFix appends a suggested fix, if there is one, to an error message.
 func withFix(text, fix string) string {
 	if fix == "" {
 		return text

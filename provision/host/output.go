@@ -32,7 +32,8 @@ type Section struct {
 // ErrTruncated means that the end marker is missing, so the output may be incomplete.
 var ErrTruncated = errors.New("its output is truncated")
 
-// Output parses a script's output. It fails if the exit code is not 0 or one of the named sections is missing.
+// Output parses the output of a script whose marker is mark, such as "@@drover-measure@@ ". It fails if the exit
+// code is not 0, the output is incomplete, or one of the named sections is missing.
 func (r Result) Output(mark string, sections ...string) (Output, error) {
 	if r.Exit != 0 {
 		return Output{}, fmt.Errorf("exit code %d: %s", r.Exit, strings.TrimSpace(string(r.Stderr)))
@@ -74,6 +75,8 @@ func (o Output) Section(name string) (Section, error) {
 	return Section{}, fmt.Errorf("its output lacks the section %q", name)
 }
 
+// split cuts text into sections at the lines that start with mark. It returns ErrTruncated if there is no end
+// marker.
 func split(mark, text string) (Output, error) {
 	next := nextMark(mark, text)
 	if next < 0 {

@@ -18,8 +18,8 @@ import (
 // It holds what the operator asked for, and no progress. Plan derives what is to be done from what
 // was observed, so a killed run continues when the same command is given again.
 type Operation interface {
-	// Scope returns what to observe and which hosts may change. known is nil at first. Scope is called
-	// again with each observation, until it adds no host.
+	// Scope returns what to observe and which hosts may change. known is the state observed so far, and nil at
+	// first. That state can bring more hosts into scope, so Scope is called again until it adds no host.
 	Scope(c *inventory.Cluster, known *observed.State) observed.Scope
 
 	// Plan returns the wanted state. It is pure: no I/O, no clock, no change to its input.
@@ -53,8 +53,8 @@ type Input struct {
 // Proposal is the wanted state of everything in the scope of an operation.
 type Proposal struct {
 	Wanted resource.Set
-	// Problems are found before anything is changed. An error stops the run; Override names the flag
-	// that permits it.
+	// Problems are found before anything is changed. An error among them stops the run, unless the operator passes
+	// the flag named in its Override field.
 	Problems diag.Problems
 	// Warnings are what the operator should know.
 	Warnings []string
@@ -64,11 +64,12 @@ type Proposal struct {
 	Leaving []removal.Node
 	// Waves are the groups of nodes that can be out of service at the same time; nil means all at once.
 	Waves [][]string
-	// Goals are the nodes that are taken out of service, with their rollback if the run fails.
+	// Goals are the nodes that the run drains or removes, each with what is needed to roll that back if the run
+	// fails.
 	Goals []removal.Leaving
 }
 
-// Add adds resources.
+// Add adds resources to Wanted.
 func (p *Proposal) Add(rs ...resource.Resource) { p.Wanted = p.Wanted.With(rs...) }
 
 // After adds dependencies between resources. earlier maps the ID of a resource to those that it must wait for.
@@ -76,6 +77,8 @@ func (p *Proposal) Add(rs ...resource.Resource) { p.Wanted = p.Wanted.With(rs...
 // writing them would occupy the unit's one-at-a-time group (plan.Item.Serial) and block the very units that it
 // waits for. The caller must not create a cycle.
 func (p *Proposal) After(earlier map[plan.ID][]plan.ID) {
+	// An item's Triggers are the files and binaries that it reads when it starts. Only those with a single reader
+	// inherit that reader's dependencies.
 	readers := map[plan.ID]int{}
 	for _, item := range p.Wanted.Items {
 		for _, input := range item.Triggers {

@@ -14,6 +14,9 @@ import (
 	strictjson "sigs.k8s.io/json"
 )
 
+// This file saves a plan as JSON and loads it. Loading is strict, so that a damaged or edited file is rejected
+// rather than misread.
+
 // Encode returns the plan as JSON, which Decode reads.
 func (p Plan) Encode() ([]byte, error) {
 	var b bytes.Buffer

@@ -18,7 +18,7 @@ func Drift(saved, now Plan) ([]string, error) {
 	var out []string
 	add := func(format string, args ...any) { out = append(out, Printable(fmt.Sprintf(format, args...))) }
 	switch {
-	case saved.Standing != now.Standing:
+	case saved.Standing != now.Standing: // the cluster's phase: new, beginning or existing
 		add("the cluster: was %s, and is %s now", saved.Standing, now.Standing)
 	case saved.UID != now.UID:
 		add("the cluster: was %s, and is %s now: another of the same name", saved.UID, now.UID)
@@ -46,8 +46,8 @@ func Drift(saved, now Plan) ([]string, error) {
 	return out, nil
 }
 
-// asSaved returns a plan as it would be after saving and loading it. Hosts may return invalid UTF-8, which
-// JSON does not preserve.
+// asSaved returns a plan as it would be after saving and loading it. Hosts may return invalid UTF-8, which JSON
+// does not preserve, so a fresh plan could otherwise differ from its own saved copy.
 func asSaved(p Plan) (Plan, error) {
 	text, err := p.Encode()
 	if err != nil {
@@ -64,7 +64,7 @@ func byID(p Plan) map[ID]Change {
 	return m
 }
 
-// changeDrift describes how two pending changes of one resource differ.
+// changeDrift describes how a resource's change in the saved plan (was) differs from that in the current one (is).
 func changeDrift(was, is Change) []string {
 	var words []string
 	if was.Action != is.Action {

@@ -94,7 +94,7 @@ type Change struct {
 	Item
 	Action Action `json:"action"`
 	Reason string `json:"reason,omitempty"`
-	Before State  `json:"before"`
+	Before State  `json:"before"` // the observed state; nil means absent
 	// Details is nil if there are none, and always for NoOp.
 	Details *Details `json:"details,omitempty"`
 }
@@ -106,8 +106,8 @@ const SchemaVersion = 1
 type Plan struct {
 	SchemaVersion int    `json:"schema_version"`
 	Cluster       string `json:"cluster"`
-	// Standing is the phase of the cluster: new, beginning or existing. UID distinguishes clusters with the
-	// same name; a new cluster has none.
+	// Standing is the phase of the cluster: "new", "beginning" (an earlier run did not finish the bootstrap) or
+	// "existing". UID distinguishes clusters with the same name; a new cluster has none.
 	Standing string   `json:"standing"`
 	UID      string   `json:"uid,omitempty"`
 	Changes  []Change `json:"changes"`
@@ -115,7 +115,8 @@ type Plan struct {
 	ByHand []ByHand `json:"by_hand,omitempty"`
 }
 
-// ByHand is a manually configured BIG-IP as the hosts see it. Its own configuration is never read.
+// ByHand describes the BGP sessions of a BIG-IP that the operator configures manually. The data comes from the
+// hosts' side of the sessions; the BIG-IP's own configuration is never read.
 type ByHand struct {
 	BigIP string `json:"bigip"`
 	// Up are the hosts with an established BGP session, Missing those without. Unreachable hosts are in
@@ -163,7 +164,8 @@ func Diff(cluster string, want []Item, have map[ID]State) (Plan, error) {
 	return p, nil
 }
 
-// compare decides what is to be done to one item.
+// compare decides what is to be done to one item, given its observed state. changed marks the earlier items that
+// the plan changes: those among the item's Triggers or Reflects can force a restart or an update.
 func compare(item Item, before State, changed map[ID]bool) Change {
 	c := Change{Item: item, Before: before, Action: NoOp}
 	switch {

@@ -8,6 +8,9 @@ import (
 	"unicode"
 )
 
+// This file words the reason that a plan shows for a change: how a resource's current state differs from the wanted
+// one.
+
 // differences lists the values that differ between two states, as "mode: 0600 → 0644".
 func differences(want, have State) string {
 	var parts []string
@@ -22,12 +25,12 @@ func differences(want, have State) string {
 // then describes the problem.
 func difference(key string, have, want State) string {
 	switch h, w := have[key], want[key]; {
-	case h == "":
-	case isDigest(h) && isDigest(w) && strings.HasSuffix(key, "s"):
+	case h == "": // no current value: use the general form below
+	case isDigest(h) && isDigest(w) && strings.HasSuffix(key, "s"): // a plural key, such as "inputs"
 		return key + " differ"
 	case isDigest(h) && isDigest(w):
 		return key + " differs"
-	case w == "yes" && h != "no":
+	case w == "yes" && h != "no": // an unmet condition, whose current value is the reason
 		return h
 	case key == "active": // a systemd unit's state, which is clear without the key
 		return transition(key, have, want)

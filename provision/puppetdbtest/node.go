@@ -6,17 +6,18 @@ import (
 	"time"
 )
 
-// Node is a host as PuppetDB knows it.
+// Node is a host's record in the fake PuppetDB.
 type Node struct {
 	Certname   string
-	Extensions map[string]any
+	Extensions map[string]any // certificate extensions, such as pp_role
 	Facts      map[string]any
-	FactsAt    time.Time
+	FactsAt    time.Time // when the facts were submitted; zero if the node has none
 
-	Deactivated, Expired time.Time
-	Report               string // failed, changed, unchanged; null when empty
-	NoopPending          bool
-	Cached               string // not_used, explicitly_requested, on_failure; null when empty
+	Deactivated, Expired time.Time // zero for an active node
+	Report               string    // latest_report_status: failed, changed, unchanged; null when empty
+	NoopPending          bool      // latest_report_noop_pending
+	// Cached is cached_catalog_status: not_used, explicitly_requested, on_failure; null when empty.
+	Cached string
 }
 
 // Host returns a typical Debian node whose facts are 90 seconds old. keys are its SSH host keys in
@@ -25,7 +26,7 @@ func Host(certname, cluster, role, address string, keys ...[]byte) Node {
 	short, domain, _ := strings.Cut(certname, ".")
 	ssh := map[string]any{}
 	for _, blob := range keys {
-		kind := string(blob[4 : 4+int(blob[3])])
+		kind := string(blob[4 : 4+int(blob[3])]) // the key type, which follows its 4-byte length
 		name := map[string]string{"ssh-ed25519": "ed25519", "ssh-rsa": "rsa", "ecdsa-sha2-nistp256": "ecdsa"}[kind]
 		ssh[name] = map[string]any{
 			"fingerprints": map[string]any{"sha1": "SSHFP 4 1 00", "sha256": "SSHFP 4 2 00"},
@@ -82,6 +83,7 @@ func stamp(t time.Time) any {
 	return t.UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
+// text returns s, or nil (JSON null) if it is empty.
 func text(s string) any {
 	if s == "" {
 		return nil

@@ -7,10 +7,12 @@ import (
 	"strings"
 )
 
+// This file evaluates queries for the fake PuppetDB. An entity is a query endpoint: inventory or nodes.
+
 // query is a parsed query in PuppetDB's AST language.
 type query struct {
 	fields []string // to extract; all when nil
-	states []string // node_state
+	states []string // the values of the query's node_state conditions
 	where  func(row map[string]any) bool
 }
 
@@ -60,6 +62,8 @@ func hasField(entity, name string) bool {
 	return slices.Contains(entities[entity], top) && (!dotted || entity == "inventory" && (top == "facts" || top == "trusted"))
 }
 
+// clause compiles a condition into a predicate on rows. node_state is not a field of a row, so a condition on it is
+// stored in q.states and evaluated by wants.
 func (q *query) clause(entity string, ast any) (func(map[string]any) bool, error) {
 	list, ok := ast.([]any)
 	if !ok || len(list) == 0 {
@@ -78,7 +82,7 @@ func (q *query) clause(entity string, ast any) (func(map[string]any) bool, error
 		}
 		return func(row map[string]any) bool {
 			for _, p := range parts {
-				if p(row) != (op == "and") {
+				if p(row) != (op == "and") { // short-circuit: the first false ends "and", the first true ends "or"
 					return op != "and"
 				}
 			}
@@ -143,6 +147,7 @@ func (q *query) project(row map[string]any) map[string]any {
 	return out
 }
 
+// dig returns the value at a dotted path in nested maps.
 func dig(row map[string]any, path string) (any, bool) {
 	var at any = row
 	for _, key := range strings.Split(path, ".") {

@@ -31,13 +31,13 @@ type Server struct {
 	mu    sync.Mutex
 	nodes []Node
 	fault Fault
-	asked []string // the entities of all queries, in order
-	quit  chan struct{}
+	asked []string      // the endpoint (entity) of each query, in order
+	quit  chan struct{} // closed when the test ends, to release hanging requests
 }
 
 // Fault makes queries fail. The zero value has no effect.
 type Fault struct {
-	Entity string // the affected entity; all when empty
+	Entity string // the affected endpoint, "inventory" or "nodes"; all when empty
 	Status int    // respond with this HTTP status
 	Cut    bool   // respond with 200 and a truncated body
 	Hang   bool   // never respond
@@ -158,6 +158,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(text)
 }
 
+// answer validates a request and returns the rows that match its query.
 func answer(entity string, r *http.Request, nodes []Node) ([]any, error) {
 	if r.Method != http.MethodPost || r.Header.Get("Content-Type") != "application/json" || r.URL.RawQuery != "" {
 		return nil, fmt.Errorf("%s %s with %q: queries are sent by POST, as JSON", r.Method, r.URL, r.Header.Get("Content-Type"))

@@ -8,6 +8,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/capacity"
 )
 
+// This file exposes the capacity checks, which judge whether a cluster is large enough for its workloads, to code
+// that cannot import the internal package. The checks come in tiers; tier 0, run here, needs only the inventory.
+
 // CapacityCheck is the result of one capacity check.
 type CapacityCheck = capacity.Check
 
@@ -33,10 +36,11 @@ func CapacityReference() []CapacityRule { return capacity.Reference() }
 // Capacity runs the checks that need only the inventory.
 func Capacity(c *inventory.Cluster) []CapacityCheck { return capacity.Tier0(c) }
 
-// ValidateCapacity is Capacity with waivers applied. It also returns problems with the waivers.
+// ValidateCapacity is Capacity with the inventory's waivers applied. It also returns warnings about waivers that
+// are expired or unused.
 func ValidateCapacity(c *inventory.Cluster, now time.Time) ([]CapacityCheck, diag.Problems) {
 	checks, notes := capacity.Waive(capacity.Tier0(c), c, now, capacity.UpToTier(0))
-	c.Quote(notes)
+	c.Quote(notes) // adds the inventory's source lines
 	return checks, notes
 }
 

@@ -14,6 +14,10 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file decides whether the cluster has the capacity for a plan. It runs the capacity checks of tier 0 (from
+// the inventory) and tier 1 (from host facts and pod requests) on the cluster before and after the plan. A waiver
+// is an inventory entry that accepts a failed check.
+
 // capacity runs the capacity checks on the cluster as it will be after the plan. It returns failed checks,
 // warnings that the plan makes worse, problems with the inventory's waivers, and warnings about missing data.
 func (k *planChecker) capacity(ctx context.Context, p plan.Plan) (diag.Problems, error) {
@@ -27,7 +31,8 @@ func (k *planChecker) capacity(ctx context.Context, p plan.Plan) (diag.Problems,
 	return k.capacityOf(ctx, p, seen), nil
 }
 
-// previewCapacity returns the capacity problems that would stop the plan, without surveying hosts.
+// previewCapacity returns the capacity problems that would stop the plan. It uses only what was read during
+// planning, and skips the survey that gathers further facts from hosts.
 func (k *planChecker) previewCapacity(ctx context.Context, p plan.Plan) (diag.Problems, error) {
 	if !k.Scope.Changes() || len(p.Pending()) == 0 {
 		return nil, nil
@@ -35,7 +40,7 @@ func (k *planChecker) previewCapacity(ctx context.Context, p plan.Plan) (diag.Pr
 	return slices.DeleteFunc(k.capacityOf(ctx, p, nil), func(p diag.Problem) bool { return !p.Stops() }), nil
 }
 
-// masterChecks only warn when masters are removed: the removal checks the quorum itself.
+// masterChecks are the checks whose failure is only a warning in a removal, which checks etcd's quorum itself.
 var masterChecks = []string{"master-count", "quorum-domain"}
 
 // roomChecks are the checks of whether pods fit.
@@ -43,7 +48,7 @@ var roomChecks = []string{"workload-pods", "workload-fits", "headroom-cpu", "hea
 
 // transition is how a run changes the cluster's capacity. Declared workloads and BIG-IPs count the same before and after.
 type transition struct {
-	after *inventory.Cluster
+	after *inventory.Cluster // the inventory with only the hosts that the cluster has after the run
 	// joining are the hosts that are not members yet. reconfigured are the members whose kubelet configuration changes.
 	joining, reconfigured []string
 }
@@ -68,13 +73,15 @@ func (k *planChecker) addsOnly(g transition) bool {
 	return len(k.Scope.Leaving) == 0 && len(g.reconfigured) == 0 && !slices.ContainsFunc(g.joining, k.Scope.Replaces)
 }
 
+// capacityOf returns the capacity problems of a plan. The running pods are taken into account only if hosts join or
+// leave an existing cluster, or if a kubelet's configuration changes.
 func (k *planChecker) capacityOf(ctx context.Context, p plan.Plan, surveyed map[string]Facts) diag.Problems {
 	g := k.transition(p)
 	if k.State.Phase != identity.Existing || len(g.joining) == 0 && len(g.reconfigured) == 0 && len(k.Scope.Leaving) == 0 {
 		return k.gate(g, surveyed, nil)
 	}
 	load, err := k.State.API.Load, k.State.API.LoadErr
-	if !k.Scope.Workloads {
+	if !k.Scope.Workloads { // the pods were not listed during planning
 		load, err = k.State.Access.Load(ctx)
 	}
 	if err != nil {
@@ -93,9 +100,12 @@ func (k *planChecker) gate(g transition, surveyed map[string]Facts, load *kube.L
 	if load != nil {
 		former, warnings = addRunning(&in, *load, g.joining)
 	}
+	// "in" describes the cluster after the run, and "was" before it. Reconfigured kubelets count with the
+	// inventory's reservations afterwards (AsWritten), and with what their Nodes report before (AsIs).
 	was := in
 	in.Hosts = withReservations(in.Hosts, g.reconfigured, capacity.AsWritten)
 	checks := slices.Concat(capacity.Tier0(g.after), capacity.Tier1(in))
+	// Not all checks run here, so no waiver is reported as unused.
 	checks, out := capacity.Waive(checks, g.after, k.hosts.Now(), func(string) bool { return false })
 	k.Cluster.Quote(out)
 	for _, w := range warnings {
@@ -176,8 +186,8 @@ func (k *planChecker) capacityInputs(c *inventory.Cluster, surveyed map[string]F
 	return in
 }
 
-// addRunning adds the running pods and the Nodes of hosts that stay. It returns the facts of the machines that are
-// replaced.
+// addRunning adds the running pods and the Nodes' resources to in. Joining hosts keep their own facts, because a
+// Node with such a name describes the machine being replaced. The facts from those Nodes are returned in former.
 func addRunning(in *capacity.Inputs, load kube.Load, joining []string) (former map[string]capacity.HostFacts, warnings []string) {
 	own := map[string]capacity.HostFacts{}
 	for _, name := range joining { // a Node of this name describes the previous machine
@@ -211,6 +221,7 @@ func (k *planChecker) joining(c *inventory.Cluster) []string {
 	return names
 }
 
+// isMember reports whether a host has joined: it has a Node or an etcd member, or drover's membership file.
 func (k *planChecker) isMember(h inventory.Host) bool {
 	for _, m := range k.State.Members {
 		if m.Name == h.Name {

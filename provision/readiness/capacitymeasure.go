@@ -12,6 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/measure"
 )
 
+// This file takes the measurements on hosts for the deepest level (tier 2) of the capacity checks.
+
 // fsyncWrites is the number of writes in a disk measurement.
 const fsyncWrites = 200
 
@@ -69,10 +71,11 @@ func notMeasured(scope measure.Scope, err error, m *capacity.Measured) {
 	}
 }
 
-// figures converts a host's measurements into m, and returns warnings about skipped ones.
+// figures summarizes a host's raw measurements f into m: the 99th percentile of the fsync latency, the CPU steal
+// time, and the packet loss and worst round-trip time to the other masters. It warns if the disk was skipped.
 func (s surveyor) figures(h inventory.Host, f measure.Figures, m *capacity.Measured) (warnings []string) {
 	m.Fsync, m.Writes, m.NoFsync = measure.Percentile(f.Writes, 99), len(f.Writes), f.Unwritten
-	if f.Live {
+	if f.Live { // the disk test was skipped because etcd is running
 		warnings = append(warnings, fmt.Sprintf("%s: an etcd runs there, so its disk was not measured: --allow-live does so, and every commit waits for it meanwhile", h.Name))
 	}
 	if f.NoPing {
@@ -87,7 +90,7 @@ func (s surveyor) figures(h inventory.Host, f measure.Figures, m *capacity.Measu
 	}
 	for peer, all := range f.Pings {
 		m.Sent, m.Lost = m.Sent+measure.Pings, m.Lost+max(0, measure.Pings-len(all))
-		if len(all) == 0 {
+		if len(all) == 0 { // this master answered no ping
 			m.Silent = append(m.Silent, names[peer])
 			continue
 		}

@@ -16,6 +16,9 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
+// This file builds the report of `drover capacity`: whether a cluster is large enough for its workloads, optionally
+// under what-if assumptions such as added nodes or a lost failure domain.
+
 // CapacitySummary has the totals of a cluster's resources and their use.
 type CapacitySummary = capacity.Summary
 
@@ -27,16 +30,18 @@ type (
 	CapacityRoom      = capacity.Room
 )
 
-// CapacityReport is the result of the capacity checks up to a tier (a level of depth; see CapacityTask.Tier).
+// CapacityReport is the result of the capacity checks.
 type CapacityReport struct {
 	Cluster *inventory.Cluster // with the what-if assumptions applied
-	Tier    int
-	// Supposed describes each what-if assumption.
+	// Tier is how deep the checks went: 0 uses only the inventory, 1 adds host facts and pod requests, and 2 adds
+	// measurements on the hosts.
+	Tier int
+	// Supposed describes in words each what-if assumption that the checks were run under.
 	Supposed []string
-	Growth   *CapacityGrowth // nil without kube-nodes
+	Growth   *CapacityGrowth // how many nodes can be added; nil without worker nodes
 	Summary  CapacitySummary
 	Checks   []CapacityCheck
-	// Notes are problems with waivers.
+	// Notes are warnings about expired or unused waivers: inventory entries that accept a failed check.
 	Notes diag.Problems
 	// Away has the error of each unreachable host. Warnings list other missing data.
 	Away     map[string]error
@@ -52,7 +57,7 @@ type CapacityWorkloadFit = capacity.WorkloadFit
 // CapacityGrowth is how many nodes can be added until something runs out.
 type CapacityGrowth = capacity.Growth
 
-// CapacityLimit is how many nodes one check allows.
+// CapacityLimit is how many nodes can be added as far as one check is concerned.
 type CapacityLimit = capacity.Limit
 
 // CapacityWhatIf holds assumed changes to a cluster.
@@ -64,7 +69,7 @@ type CapacityTask struct {
 	Tier int
 	// Live also measures disks that a running etcd uses.
 	Live bool
-	// WhatIf must have been validated.
+	// WhatIf holds the changes to assume. The caller must have validated it.
 	WhatIf CapacityWhatIf
 }
 
@@ -79,7 +84,7 @@ func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, 
 		v = s.surveyAll(ctx)
 		out.Warnings = s.capacityFacts(ctx, &in, v)
 	}
-	in = task.WhatIf.Suppose(in)
+	in = task.WhatIf.Suppose(in) // apply the what-if assumptions
 	for _, name := range in.Away {
 		out.Away[name] = v.Away[name]
 	}
@@ -96,10 +101,11 @@ func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, 
 	}
 	out.Summary, out.Growth = capacity.Summarize(in, fits), capacity.Grow(in, task.WhatIf.Like)
 	checked := capacity.UpToTier(task.Tier)
+	// A waiver is reported as unused only if its check ran on all hosts, and without assumptions.
 	out.Checks, out.Notes = capacity.Waive(out.Checks, in.Cluster, s.Now(), func(id string) bool {
 		return checked(id) && len(v.Away) == 0 && task.WhatIf.Nothing()
 	})
-	c.Quote(out.Notes)
+	c.Quote(out.Notes) // adds the inventory's source lines
 	return out
 }
 
@@ -120,11 +126,13 @@ func (s surveyor) capacityFacts(ctx context.Context, in *capacity.Inputs, v Surv
 	return addLoad(in, *load)
 }
 
+// loadUnknown returns the warning for a cluster whose pods could not be listed.
 func loadUnknown(err error) string {
 	return fmt.Sprintf("the cluster could not be asked for its pods' requests, so only what the inventory declares is counted: %v", err)
 }
 
-// loadOf reads the pods and Nodes of the cluster. It returns nil if no master is a member of one.
+// loadOf reads the pods and Nodes of the cluster, with credentials from the first master that can provide them. It
+// returns nil if no master belongs to a cluster yet.
 func (s surveyor) loadOf(ctx context.Context, facts []Facts) (*kube.Load, error) {
 	var last error
 	for _, f := range facts {
@@ -148,6 +156,7 @@ func (s surveyor) loadOf(ctx context.Context, facts []Facts) (*kube.Load, error)
 
 // addLoad adds the running pods and the Nodes' resources to in.
 func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
+	// Running and RunningOn sum the pods' requests without DaemonSets, in total and by host. HeldOn includes them.
 	in.Running = amount(load.Asked())
 	placed, rules := load.Placed(), load.Rules()
 	in.Pods = placed.Workloads
@@ -163,7 +172,7 @@ func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 	for name, a := range load.HeldOn() {
 		in.HeldOn[name] = *amount(a)
 	}
-	var silent []string
+	var silent []string // inventory hosts whose kubelet sends no heartbeats
 	for name, r := range load.Rooms() {
 		f := in.Hosts[name]
 		_, named := in.Cluster.Host(name)

@@ -15,6 +15,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file checks a plan before it is applied. The checks use two sources: the probes, which read each host's
+// state during planning, and a survey, which gathers more facts from only the hosts that the plan changes.
+
 // PlanCheck checks a plan before anything is changed.
 type PlanCheck struct {
 	// Name, such as "preflight", names both the drover command that runs the check on the whole cluster and
@@ -56,7 +59,7 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 	if in.Reach, err = k.hosts.reachable(ctx, seen, k.Unreachable, k.Kept.Passwords); err != nil {
 		return nil, err
 	}
-	programs := map[string]string{}
+	programs := map[string]string{} // the path of the Puppet agent, by host
 	for name, f := range seen {
 		programs[name] = f.Puppet
 	}
@@ -64,7 +67,7 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 	return unwaived(preflight.Check(in)), nil
 }
 
-// unwaived drops waived problems, which only `drover preflight` shows.
+// unwaived drops the problems that the inventory accepts with a waiver. Only `drover preflight` shows those.
 func unwaived(ps diag.Problems) diag.Problems {
 	return slices.DeleteFunc(ps, func(p diag.Problem) bool { return p.Waived != "" })
 }
@@ -82,7 +85,8 @@ func (k *planChecker) surveyTouched(ctx context.Context, p plan.Plan) (map[strin
 	return seen, nil
 }
 
-// others returns the identities of the hosts that are not checked, from their probes or else from the cluster.
+// others returns the hostname and machine ID of each host that is not surveyed, so that duplicates are still found.
+// They come from the host's probe; without one, only the machine ID is known, from the cluster.
 func (k *planChecker) others(checked map[string]Facts) map[string]preflight.Identity {
 	all := map[string]preflight.Identity{}
 	for _, h := range k.Cluster.Hosts() {
@@ -97,7 +101,7 @@ func (k *planChecker) others(checked map[string]Facts) map[string]preflight.Iden
 	return all
 }
 
-// authorities describes the cluster's CAs, if it has any yet.
+// authorities describes the cluster's CAs, keyed by the master that holds them. It is empty for a new cluster.
 func (k *planChecker) authorities() map[string][]pki.Description {
 	held := map[string][]pki.Description{}
 	if k.State.CAHolder == "" {

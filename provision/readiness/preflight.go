@@ -19,6 +19,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
+// This file gathers facts from all hosts of an inventory (a survey) and runs the preflight checks on them.
+
 // Facts describes one host: system, network, disks and more.
 type Facts = survey.Facts
 
@@ -29,7 +31,7 @@ type Survey struct {
 	// Away has the error of each unreachable host.
 	Away map[string]error
 	At   time.Time // when the facts were gathered
-	// Capacity has the checks that new hosts do not pass. Only Preflight sets it.
+	// Capacity has the capacity checks that hosts which have yet to join do not pass. Only Preflight sets it.
 	Capacity []CapacityCheck
 }
 
@@ -97,6 +99,7 @@ func mayHavePassword(c *inventory.Cluster, seen []Facts) []string {
 	return names
 }
 
+// surveyAll connects to all hosts of the inventory and gathers their facts.
 func (s surveyor) surveyAll(ctx context.Context) Survey {
 	hosts := s.Cluster.Hosts()
 	unreachable := s.Fleet.ConnectAll(ctx, hosts, nil, nil)
@@ -111,7 +114,9 @@ func (s surveyor) surveyAll(ctx context.Context) Survey {
 	return out
 }
 
-// reachable tests the ports that joining hosts will need. withPassword names BIG-IPs with a session password.
+// reachable tests the ports that joining hosts will need. withPassword names the BIG-IPs whose BGP sessions may
+// have a password. Such a BIG-IP silently drops unsigned packets, so it is marked as Signed: a timeout there does
+// not prove that a firewall blocks the port.
 func (s surveyor) reachable(ctx context.Context, facts map[string]Facts, unreachable map[string]error, withPassword []string) (preflight.Reach, error) {
 	hosts := map[string]reach.Host{}
 	for _, name := range s.Fleet.Names() {

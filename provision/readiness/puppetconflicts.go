@@ -16,6 +16,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file finds conflicts with Puppet: things that drover would change on a host and that Puppet manages too, so
+// that each would undo the other's changes.
+
 // puppetManaged reports the Puppet-managed resources that a plan would change.
 func (k *planChecker) puppetManaged(ctx context.Context, p plan.Plan) (diag.Problems, error) {
 	touched, programs := k.touched(p), map[string]string{}
@@ -52,7 +55,7 @@ func (s surveyor) managed(ctx context.Context, programs map[string]string, claim
 	return out
 }
 
-// writes returns what a plan writes, by host.
+// writes returns the files, units, packages and sysctls that a plan would change, by host.
 func (k *planChecker) writes(p plan.Plan) map[string]catalog.Claims {
 	out, pending := map[string]catalog.Claims{}, p.Pending()
 	if len(pending) == 0 {
@@ -135,7 +138,8 @@ func (s surveyor) managedOnNewHosts(ctx context.Context, seen map[string]Facts) 
 		item := r.Item()
 		claims[item.ID.Host()] = claim(claims[item.ID.Host()], r, plan.Change{Item: item})
 	}
-	for name, c := range claims { // Installed returns duplicates: with and without a local load balancer
+	// Remove duplicates: Installed renders each host twice, with and without a local API load balancer.
+	for name, c := range claims {
 		slices.Sort(c.Files)
 		c.Files = slices.Compact(c.Files)
 		slices.Sort(c.Units)

@@ -6,6 +6,8 @@ import (
 	"time"
 )
 
+// This file formats the events and commands of a run for the JSON log, which has one object per line.
+
 // SchemaVersion is the version of the JSON log format. Within a version, fields and kinds may be added but
 // never change their meaning.
 const SchemaVersion = 1
@@ -22,7 +24,7 @@ func NewLine(at time.Time, k Kind) Line {
 	return Line{SchemaVersion, at.UTC().Truncate(time.Microsecond), k}
 }
 
-// CommandRan is the kind of a Command's line.
+// CommandRan is the kind of a line that records a command run on a host.
 const CommandRan Kind = "command"
 
 // JSON returns the event as a line of JSON. clean removes secrets from its text and error.
@@ -39,6 +41,7 @@ func (e Event) JSON(clean func(string) string) []byte {
 	if e.Err != nil {
 		line.Error = clean(e.Err.Error())
 	}
+	// Only events that end a change or an activity have a duration.
 	switch e.Kind {
 	case Done, Failed, Cut, HostDone, HostFailed:
 		took := e.Took.Milliseconds()

@@ -6,6 +6,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file defines what a drover run reports: events while it runs, and the outcome of each change at its end.
+
 // Kind is the type of an event.
 type Kind string
 
@@ -82,12 +84,13 @@ type Outcome struct {
 // the plan's order.
 type Report struct {
 	Outcomes []Outcome
-	// ByHand are the manually configured BIG-IPs at the end of the run.
+	// ByHand has the state of the BGP sessions of manually configured BIG-IPs at the end of the run, with the
+	// commands that the operator must still enter there.
 	ByHand []plan.ByHand
 	// Away are the unreachable hosts of the inventory. They were not changed, and their state is unknown.
 	Away []string
 	Took time.Duration
-	// Stopped is why the run was stopped before all was done, nil when it was not.
+	// Stopped is why the run was stopped early, or nil if it ran to its end.
 	Stopped error
 }
 

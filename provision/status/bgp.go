@@ -15,6 +15,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 )
 
+// This file reports the cluster's BGP sessions: between each host's BIRD (Calico's BGP daemon) and the F5 BIG-IP
+// load balancers, and among the hosts.
+
 // BGPStatus lists all BGP sessions of the cluster, from both ends where possible.
 type BGPStatus struct {
 	SchemaVersion int            `json:"schema_version"`
@@ -29,7 +32,7 @@ type BigIPStatus struct {
 	Name     string           `json:"name"`
 	Address  netip.Addr       `json:"address"`
 	AS       uint32           `json:"as_number"`
-	Manage   inventory.Manage `json:"manage"`
+	Manage   inventory.Manage `json:"manage"`        // whether drover configures it over SSH, or the operator by hand
 	Verified bool             `json:"verified"`      // the BIG-IP was read
 	Why      string           `json:"why,omitempty"` // why it was not read
 	Sessions []BGPSession     `json:"sessions"`
@@ -63,8 +66,8 @@ type BGPFinding struct {
 // MeshStatus counts one host's sessions with other hosts.
 type MeshStatus struct {
 	Host string   `json:"host"`
-	Up   int      `json:"up"`
-	Want int      `json:"want"`
+	Up   int      `json:"up"`             // established sessions
+	Want int      `json:"want"`           // expected sessions
 	Down []string `json:"down,omitempty"` // "kube-node-2: Active"
 	Why  string   `json:"why,omitempty"`  // why the host could not be read
 }
@@ -128,6 +131,7 @@ func (o *Observation) BGP(ctx context.Context) BGPStatus {
 	return out
 }
 
+// hostUnreachable is the reason given for the sessions of a host that drover cannot reach over SSH.
 const hostUnreachable = "the host is unreachable"
 
 // birdAnswer holds the sessions reported by a host's BIRD, Calico's BGP daemon.
@@ -201,7 +205,8 @@ func (o *Observation) bigIP(ctx context.Context, b inventory.BigIP, nodes map[st
 	return out
 }
 
-// bigIPSessions parses a BIG-IP's probe and checks its sessions and routes.
+// bigIPSessions parses the neighbors and routes that were read from a BIG-IP, and compares them with the expected
+// ones. It returns the sessions and the differences.
 func (o *Observation) bigIPSessions(ctx context.Context, b inventory.BigIP) ([]bgp.Session, []bgp.Finding, error) {
 	snap, seen := o.State.Probes[b.Name]
 	if !seen {
@@ -215,6 +220,8 @@ func (o *Observation) bigIPSessions(ctx context.Context, b inventory.BigIP) ([]b
 	if err != nil {
 		return nil, nil, err
 	}
+	// The expected neighbors include cluster members that the inventory omits (Kept). Each should announce its
+	// Calico address blocks.
 	peering := o.Kept.Peering(o.Cluster, b)
 	blocks, err := o.State.Access.Blocks(ctx)
 	for i, n := range peering.Neighbors {
@@ -264,6 +271,7 @@ func (o *Observation) known(peer netip.Addr) bool {
 // noSession is the state of a session that an end does not list.
 const noSession = "none"
 
+// find returns the state of the session with peer, or the state noSession if sessions has none.
 func find(sessions []bgp.Session, peer netip.Addr) *BGPEnd {
 	for _, s := range sessions {
 		if s.Peer == peer {
@@ -273,6 +281,7 @@ func find(sessions []bgp.Session, peer netip.Addr) *BGPEnd {
 	return &BGPEnd{State: noSession}
 }
 
+// end converts a parsed session to its form in the status.
 func end(s bgp.Session) *BGPEnd {
 	e := &BGPEnd{State: string(s.State), Since: s.Uptime, Prefixes: s.Prefixes, Reason: s.Reason}
 	if s.State == bgp.Connect { // BIRD's reason is from an earlier attempt

@@ -24,6 +24,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file collects the data for `drover status`. Most of it comes from the probes: the state that was already
+// read from each host over SSH.
+
 // Observation is what a status is computed from. provision.Client.Inspect returns one.
 type Observation struct {
 	assess.Result
@@ -58,7 +61,7 @@ func (o *Observation) Status(ctx context.Context) Status {
 	})
 	for _, h := range o.Cluster.Hosts() {
 		out.Hosts = append(out.Hosts, o.hostStatus(h, nodes, err))
-		delete(nodes, h.Name)
+		delete(nodes, h.Name) // the Nodes that remain are not in the inventory
 	}
 	o.diagnoseUnits(ctx, out.Hosts)
 	out.Strangers = append(out.Strangers, slices.Sorted(maps.Keys(nodes))...)
@@ -90,6 +93,7 @@ func (o *Observation) diagnoseUnits(ctx context.Context, hosts []HostStatus) {
 	}
 }
 
+// nodeStates returns the cluster's Nodes by name, or why they are unknown.
 func (o *Observation) nodeStates() (map[string]kube.NodeState, error) {
 	switch api := o.State.API; {
 	case o.State.Phase == "":
@@ -106,6 +110,7 @@ func (o *Observation) nodeStates() (map[string]kube.NodeState, error) {
 	return out, nil
 }
 
+// hostStatus returns the status of one host. nodes and err are the results of nodeStates.
 func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeState, err error) HostStatus {
 	out := HostStatus{Name: h.Name, Role: h.Role, Components: []Component{}, Certificates: []Expiry{}}
 	node, there := nodes[h.Name]
@@ -122,6 +127,8 @@ func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeSta
 		return out
 	}
 	out.Components = o.components(h.Name)
+	// A host without a record of a kubelet start looks new. But if its Node reports a kubelet, or the API cannot be
+	// asked, it may have been wiped instead. Its missing components are then reported as problems.
 	if mayHaveRun := node.Kubelet != "" || err != nil && !errors.Is(err, cluster.ErrNoCluster); mayHaveRun && out.isNew() {
 		for i := range out.Components { // the machine was wiped, and is not new
 			out.Components[i].Unstarted = false
@@ -196,6 +203,7 @@ func (o *Observation) expiry(name string, d pki.Description) Expiry {
 	return Expiry{Name: name, NotAfter: d.NotAfter.UTC(), DaysLeft: int(d.NotAfter.Sub(o.Source.Now()) / (24 * time.Hour))}
 }
 
+// authorities returns the expiry of the cluster's CAs. It is empty if no master was found that holds them.
 func (o *Observation) authorities() []Expiry {
 	out := []Expiry{}
 	if o.State.CAHolder == "" {
@@ -253,6 +261,7 @@ func (o *Observation) askEtcd(ctx context.Context) (etcd.Status, error) {
 	return access.EtcdStatus(ctx)
 }
 
+// differences returns what `drover apply` would change. It leaves out the hosts that drover refuses to change.
 func (o *Observation) differences(ctx context.Context) Differences {
 	out := Differences{Pending: []Pending{}}
 	if o.CannotPlan != nil {
@@ -268,6 +277,8 @@ func (o *Observation) differences(ctx context.Context) Differences {
 	p.Changes = slices.DeleteFunc(p.Changes, refused)
 	out.Things = len(p.Changes)
 	for _, c := range p.Pending() {
+		// The cluster has CAs, so a resource that cannot be observed may exist already. Do not report it as a
+		// change.
 		if c.Before.IsUnknown() && o.State.CAHolder != "" {
 			out.Unseen++
 			continue

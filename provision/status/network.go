@@ -17,6 +17,9 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
+// This file diagnoses network problems for `drover status`: calico-node pods that are not ready, and hosts that
+// cannot connect to an API server.
+
 // networkTrouble returns, by node, why its calico-node pod is not ready. It skips nodes without a kubelet heartbeat,
 // whose pod status is outdated.
 func (o *Observation) networkTrouble(ctx context.Context) map[string]string {
@@ -41,8 +44,9 @@ func (o *Observation) networkTrouble(ctx context.Context) map[string]string {
 	return out
 }
 
-// unreachedAPIs returns, by host, the masters whose running API server it cannot connect to. It needs TCP forwarding
-// in sshd. It tests nothing if hosts use an external endpoint.
+// unreachedAPIs returns, by host, the masters whose running API server that host cannot connect to. The test dials
+// from each host through SSH, so it needs TCP forwarding in sshd. Nothing is tested if the inventory sets an API
+// endpoint, because hosts then do not connect to the masters directly.
 func (o *Observation) unreachedAPIs(ctx context.Context) map[string][]string {
 	if o.Cluster.API.Endpoint != "" {
 		return nil

@@ -11,6 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
+// This file turns a collected Status into the list of problems that `drover status` prints. It avoids reporting the
+// effects of a problem that is already listed.
+
 // isBare reports whether no component is installed on the host, as after a reset.
 func (h HostStatus) isBare() bool {
 	for _, c := range h.Components {
@@ -24,6 +27,7 @@ func (h HostStatus) isBare() bool {
 // isNew reports whether the host's kubelet was never started. Missing components are expected on such a host.
 func (h HostStatus) isNew() bool { return slices.Contains(h.unstarted(), manifests.KubeletUnit) }
 
+// newHosts reports for each host whether its kubelet was never started.
 func (s Status) newHosts() map[string]bool {
 	out := map[string]bool{}
 	for _, h := range s.Hosts {
@@ -32,7 +36,7 @@ func (s Status) newHosts() map[string]bool {
 	return out
 }
 
-// unstarted returns the units that no apply has started yet.
+// unstarted returns the systemd units that `drover apply` has never started on the host.
 func (h HostStatus) unstarted() []string {
 	var out []string
 	for _, c := range h.Components {
@@ -48,11 +52,12 @@ func (s Status) networkFails(h HostStatus) bool {
 	return h.Network != "" && !s.BGP.waitsForPeer(h.Name)
 }
 
-// maxCauses is how many differences are listed. More are only counted.
+// maxCauses is how many differences from the inventory are listed one by one. If there are more, they are only
+// counted.
 const maxCauses = 5
 
-// causes returns the differences that may cause other problems, such as a changed configuration file, or nil if there
-// are many. It ignores new hosts.
+// causes returns the differences from the inventory that may cause other problems, such as a changed configuration
+// file, or nil if there are more than maxCauses. It ignores new hosts.
 func (s Status) causes() []Pending {
 	isNew := s.newHosts()
 	var out []Pending
@@ -78,10 +83,10 @@ const missingNode = "%s: the inventory names it, and the cluster has no such nod
 // findProblems lists all problems: causes first, then their effects, then units that were never started.
 func (s Status) findProblems() []string {
 	var out []string
-	for _, r := range s.Refusals {
+	for _, r := range s.Refusals { // the reasons why `drover apply` would refuse to run
 		out = append(out, r.Text)
 	}
-	if s.Standing == "new" {
+	if s.Standing == "new" { // the cluster has not been bootstrapped
 		return append(out, fmt.Sprintf("there is no cluster %q yet: `drover apply` makes it", s.Cluster))
 	}
 	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }

@@ -8,18 +8,19 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Status is the health of a cluster.
+// Status is the health of a cluster, as `drover status` reports it. Standing is the cluster's phase; "beginning"
+// means that an earlier run did not finish the bootstrap.
 type Status struct {
 	SchemaVersion int          `json:"schema_version"`
 	Cluster       string       `json:"cluster"`
 	Standing      string       `json:"standing"` // "new", "beginning", "existing" or "unknown"
 	Hosts         []HostStatus `json:"hosts"`
-	Authorities   []Expiry     `json:"authorities"`
+	Authorities   []Expiry     `json:"authorities"` // the cluster's CAs
 	API           Health       `json:"api"`
 	Etcd          EtcdStatus   `json:"etcd"`
 	BGP           BGPStatus    `json:"bgp"`
-	Inventory     Differences  `json:"inventory"`
-	// Refusals are the reasons why apply would refuse to run.
+	Inventory     Differences  `json:"inventory"` // how the cluster differs from the inventory
+	// Refusals are the reasons why `drover apply` would refuse to run.
 	Refusals []Refusal `json:"refusals"`
 	// Strangers are nodes of the cluster that the inventory does not name.
 	Strangers []string `json:"strangers"`
@@ -29,11 +30,11 @@ type Status struct {
 	rules []string // descriptions of firewall rules that block the API port
 }
 
-// HostStatus is one host.
+// HostStatus is the health of one host of the inventory.
 type HostStatus struct {
 	Name         string         `json:"name"`
 	Role         inventory.Role `json:"role"`
-	Away         string         `json:"away,omitempty"` // why it could not be reached; the rest is then empty
+	Away         string         `json:"away,omitempty"` // the SSH error; components and certificates are then empty
 	Components   []Component    `json:"components"`
 	Certificates []Expiry       `json:"certificates"` // soonest first
 	Node         NodeStatus     `json:"node"`
@@ -50,7 +51,7 @@ type Component struct {
 	Unit    string `json:"unit,omitempty"`    // empty for programs without a unit, such as runc
 	State   string `json:"state,omitempty"`   // of the unit: "active", "failed", "absent", "unknown", …
 	Why     string `json:"why,omitempty"`     // why the unit is not active
-	// Unstarted says that no apply has started the unit yet.
+	// Unstarted means that `drover apply` has never started the unit.
 	Unstarted bool `json:"unstarted,omitempty"`
 }
 
@@ -95,10 +96,10 @@ type EtcdMember struct {
 	Version string `json:"version,omitempty"`
 	Learner bool   `json:"learner,omitempty"`
 	DBBytes int64  `json:"db_bytes,omitempty"`
-	Trouble string `json:"trouble,omitempty"`
+	Trouble string `json:"trouble,omitempty"` // why the member is unhealthy
 }
 
-// Differences are what a plan would change.
+// Differences are what `drover apply` would change to make the cluster match the inventory.
 type Differences struct {
 	Things  int       `json:"things"` // number of resources compared
 	Pending []Pending `json:"pending"`

@@ -15,6 +15,9 @@ import (
 	"time"
 )
 
+// This file has helpers with which the lab tests run programs, in the foreground or the background, and wait for
+// conditions.
+
 // Result is the output and exit code of a command.
 type Result struct {
 	Args           []string
@@ -34,7 +37,7 @@ func resultOf(cmd *exec.Cmd, out, errs fmt.Stringer, took time.Duration) Result 
 	}
 }
 
-// Limit is the timeout of a command. It allows for an empty component cache.
+// Limit is the timeout of a command. It is long, because the first `drover-lab up` may have to compile Kubernetes.
 const Limit = 50 * time.Minute
 
 // Command returns an unstarted command that uses the test suite's working and temporary directories.
@@ -78,7 +81,7 @@ func Execute(cmd *exec.Cmd) (Result, error) {
 // Background is a running program.
 type Background struct {
 	Stdout, Stderr Output
-	Ended          <-chan struct{}
+	Ended          <-chan struct{} // closed when the program has exited
 
 	cmd     *exec.Cmd
 	started time.Time

@@ -16,16 +16,17 @@ import (
 
 // Lab lets a test control one lab (a group of local machines and their network) by running drover-lab.
 type Lab struct {
-	StateDir string
+	StateDir string // drover-lab's --state-dir
 	Name     string
-	Net      string // the first three bytes of its network
+	Net      string // the first three octets of its IPv4 addresses, without a trailing dot
 }
 
+// Flags returns the drover-lab flags that select this lab, followed by args.
 func (l Lab) Flags(args ...string) []string {
 	return append([]string{"--state-dir", l.StateDir, "--lab", l.Name}, args...)
 }
 
-// Command returns an unstarted drover-lab command for this lab.
+// Command returns an unstarted drover-lab command for this lab. $DROVER_LAB is the path of the binary.
 func (l Lab) Command(ctx context.Context, args ...string) *exec.Cmd {
 	return Command(ctx, os.Getenv("DROVER_LAB"), l.Flags(args...)...)
 }
@@ -52,7 +53,7 @@ func (l Lab) Must(t testing.TB, args ...string) string {
 	return r.Stdout
 }
 
-// Start starts drover-lab.
+// Start starts drover-lab in the background.
 func (l Lab) Start(t testing.TB, args ...string) *Background {
 	t.Helper()
 	return Start(t, os.Getenv("DROVER_LAB"), l.Flags(args...)...)
@@ -120,17 +121,17 @@ func enter(namespace string) error {
 type Components struct {
 	Sets []struct {
 		Set       string     `json:"set"`
-		State     string     `json:"state"`
+		State     string     `json:"state"` // "built" or "missing"
 		Artifacts []Artifact `json:"artifacts"`
 		Images    []Image    `json:"images"`
 	} `json:"sets"`
 }
 
-// Artifact is a file of the mirror.
+// Artifact is a release file, such as the kubelet binary, that the lab's mirror serves to its machines.
 type Artifact struct {
-	Component string `json:"component"`
+	Component string `json:"component"` // such as "kubelet"
 	Version   string `json:"version"`
-	Path      string `json:"path"`
+	Path      string `json:"path"` // URL path on the mirror
 	File      string `json:"file"` // in drover-lab's cache
 	SHA256    string `json:"sha256"`
 	Size      int64  `json:"size"`

@@ -22,7 +22,8 @@ import (
 // tests.
 const workEnv = "DROVER_SUITE_WORK"
 
-// Suite is a set of tests that have labs of their own.
+// Suite is a package of tests that have labs of their own. A lab is a group of local machines that drover-lab
+// creates. The suite removes its labs before and after the tests.
 type Suite struct {
 	// Name is unique among suites.
 	Name string
@@ -31,13 +32,14 @@ type Suite struct {
 	// Binaries are the environment variables that name the binaries under test. DROVER_LAB is
 	// always required.
 	Binaries []string
-	Labs     []Lab
+	// Labs lists every lab that the tests may create.
+	Labs []Lab
 	// Before records this machine's state before the tests. The returned function checks it after
 	// the labs are removed. It may be nil.
 	Before func() (after func() error, err error)
 }
 
-// unable is why the suite cannot run here, or "".
+// unable returns the reason why the suite cannot run here, or "".
 func (s Suite) unable() string {
 	for _, name := range s.Binaries {
 		if os.Getenv(name) == "" {
@@ -73,6 +75,7 @@ func (s Suite) Main(m *testing.M) int {
 	return code
 }
 
+// supervise is the parent process: it cleans up after earlier runs, runs the tests in a child, and cleans up again.
 func (s Suite) supervise() (code int, err error) {
 	// Runs of the same suite share labs and networks, so only one may run. The lock is an abstract
 	// socket, which the kernel releases when the process exits.
@@ -123,7 +126,7 @@ func runTests(signals <-chan os.Signal) (int, error) {
 	}
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
-	var told os.Signal
+	var told os.Signal // the last signal received, if any
 	for {
 		select {
 		case told = <-signals:
@@ -169,8 +172,8 @@ func (s Suite) clear() error {
 	return errors.Join(errs...)
 }
 
-// killLeftovers kills the running binaries under test whose arguments name one of the suite's
-// directories. It leaves the machines' supervisors to drover-lab.
+// killLeftovers kills the running binaries under test whose arguments name one of the suite's directories. It skips
+// a lab's background processes (`drover-lab internal …`), which `drover-lab down` ends.
 func (s Suite) killLeftovers() error {
 	busy, err := Processes(func(p Process) bool {
 		return slices.ContainsFunc(s.Binaries, func(b string) bool { return p.runs(os.Getenv(b)) }) &&
@@ -185,13 +188,13 @@ func (s Suite) killLeftovers() error {
 	return errors.Join(errs...)
 }
 
-// workPrefix is the prefix of scratch directories. It differs from the names that labs use.
+// workPrefix returns the name prefix of the suite's scratch directories. It differs from the names that labs use.
 func (s Suite) workPrefix() string { return "suite-" + s.Name + "-" }
 
 // WorkDir is the suite's scratch directory.
 func WorkDir() string { return os.Getenv(workEnv) }
 
-// TempDir is what the suite's commands find as their TMPDIR.
+// TempDir returns the TMPDIR of the commands that the tests run.
 func TempDir() string { return filepath.Join(WorkDir(), "tmp") }
 
 // Soak reports whether DROVER_SOAK is set, which selects full iteration counts instead of the reduced ones of
@@ -253,6 +256,7 @@ func Processes(keep func(Process) bool) ([]Process, error) {
 		if errors.Join(err, err2, err3) != nil {
 			continue // it has exited meanwhile
 		}
+		// In /proc/PID/stat, the state follows the command name in parentheses. "Z" is a zombie.
 		_, rest, _ := strings.Cut(string(stat), ") ")
 		p := Process{PID: pid, Args: strings.Split(strings.TrimRight(string(args), "\x00"), "\x00"), Groups: string(groups)}
 		if !strings.HasPrefix(rest, "Z") && keep(p) {

@@ -13,13 +13,14 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// This file implements the commands plan, apply, artifacts lock and bgp render.
+// This file implements the commands plan, apply, artifacts lock and bgp render. The "fleet's lock" in their help
+// texts is the cluster-wide lock that lets only one drover run change the hosts at a time.
 
 func planCommand(a *app) *cobra.Command {
 	var format view.Format
 	var out string
 	var verify, full bool
-	var prune pruneFlags
+	var prune pruneFlags // --prune, --replace, --upgrade and the options of a removal
 	c := &cobra.Command{
 		Use:   "plan",
 		Short: "Show what apply would do; changes nothing",
@@ -45,7 +46,7 @@ node or master, and what would block it. --replace NAME shows the plan of
 			if err := prune.check(c); err != nil {
 				return err
 			}
-			command := prune.command()
+			command := prune.command() // the command that would apply this plan, such as "apply" or "upgrade"
 			if out != "" && command != "apply" {
 				return usageError("--out saves a plan for apply, which does not do this: `drover %s` shows its plan and asks", command)
 			}
@@ -54,6 +55,7 @@ node or master, and what would block it. --replace NAME shows the plan of
 				return err
 			}
 			defer r.close()
+			// Warn about the checks that would stop that command.
 			if err := r.previewChecks(c.Context(), command); err != nil {
 				return err
 			}
@@ -70,6 +72,7 @@ node or master, and what would block it. --replace NAME shows the plan of
 			if err != nil {
 				return err
 			}
+			// true selects exit code 2 if the plan has changes.
 			return planExitCode(r.plan, true)
 		},
 	}
@@ -87,7 +90,8 @@ node or master, and what would block it. --replace NAME shows the plan of
 // include, such as " --prune node-1".
 func (a *app) fullPlan(named string) string { return "drover plan --full" + a.planFlags(named) }
 
-// planFlags returns the flags of this invocation that plan accepts too.
+// planFlags formats the flags of this invocation that `drover plan` accepts too, for a suggested command. It omits
+// the output flags. --prune and --replace are passed in named, already formatted.
 func (a *app) planFlags(named string) string {
 	text, shows := named, planCommand(a)
 	a.command.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
@@ -134,7 +138,7 @@ which also does what "drover node remove NAME" does.
 With --non-interactive, apply does not ask, and refuses to remove hosts.`,
 		Args: args(cobra.MaximumNArgs(1)),
 		RunE: func(c *cobra.Command, given []string) error {
-			approved, err := readApproval(given)
+			approved, err := readApproval(given) // the saved plan in the file PLAN; nil without one
 			if err != nil {
 				return err
 			}
@@ -142,13 +146,14 @@ With --non-interactive, apply does not ask, and refuses to remove hosts.`,
 				return err
 			}
 			if approved != nil {
-				approved.flags = a.planFlags(prune.named())
+				approved.flags = a.planFlags(prune.named()) // to suggest the command that recreates the saved plan
 			}
 			if len(prune.names) > 0 {
-				run.done = "removed"
+				run.done = "removed" // a refusal then says "not removed" instead of "not applied"
 			} else {
 				run.yes = run.yes || a.nonInteractive // safe to approve: it removes no host
 			}
+			// shows is the command that a summarized plan suggests for seeing every change.
 			run.saved, run.shows = approved, a.fullPlan(prune.named())
 			r, err := planFromFlags(a, c, run, &prune)
 			if err != nil {
@@ -173,7 +178,7 @@ func verifyFlag(c *cobra.Command, verify *bool) {
 func planFromFlags(a *app, c *cobra.Command, run runFlags, prune *pruneFlags) (*runner, error) {
 	cluster, err := a.load()
 	if err == nil {
-		err = run.saved.of(cluster)
+		err = run.saved.of(cluster) // a saved plan must be for this cluster
 	}
 	if err != nil {
 		return nil, err
@@ -211,6 +216,7 @@ their images are loaded manually.`,
 			return provision.LockArtifacts(c.Context(), cluster, o, func(component, version, digest string, published bool) {
 				// The digests are data, so they go to standard output.
 				line := fmt.Sprintf("%-34s %-8s %s", component, version, digest)
+				// The digest matches the checksum file that was published with the release.
 				if published {
 					line += "  as published"
 				}

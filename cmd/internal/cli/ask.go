@@ -8,6 +8,8 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 )
 
+// This file prompts on the terminal for the secrets that SSH access needs: the sudo password and key passphrases.
+
 // askForSudo prompts for the sudo password. It runs before any host is contacted, so that the
 // operator does not have to wait for the prompt.
 func (a *app) askForSudo(ctx context.Context) error {
@@ -18,13 +20,13 @@ func (a *app) askForSudo(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.secrets.Hide(string(password))
+	a.secrets.Hide(string(password)) // redact it from messages
 	a.sudoPassword = func(context.Context) (string, error) { return string(password), nil }
 	return nil
 }
 
-// passphrases returns a function that prompts for the passphrase of an encrypted SSH key, and
-// pauses the progress display p meanwhile. A second call for a key means that the answer was wrong.
+// passphrases returns a function that prompts for the passphrase of an encrypted SSH key, and pauses the progress
+// display p meanwhile. A second call for a key means that the answer was wrong. p may be nil.
 func (a *app) passphrases(p *view.Progress) func(context.Context, string) ([]byte, error) {
 	var mu sync.Mutex
 	asked := map[string]bool{}

@@ -11,10 +11,13 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
+// This file implements `drover capacity`. Its checks are grouped in tiers by what they need: tier 0 only the
+// inventory, tier 1 facts from the hosts, and tier 2 measurements on the masters.
+
 func capacityCommand(a *app) *cobra.Command {
 	var format view.FormatOrHTML
-	tier, on, live := tierFlag(1), failOnError, false
-	var what whatIfFlags
+	tier, on, live := tierFlag(1), failOnError, false // --tier, --fail-on, --allow-live
+	var what whatIfFlags                              // hypothetical changes, such as --add-nodes
 	c := &cobra.Command{
 		Use:   "capacity",
 		Short: "Check that the cluster has enough capacity, and show the calculations",
@@ -83,14 +86,14 @@ self-contained page. Exit code 0: no check FAILs; 3: a check FAILs and is not wa
 			if err != nil {
 				return err
 			}
-			if err := whatIf.Refused(cluster); err != nil {
+			if err := whatIf.Refused(cluster); err != nil { // the hypothetical changes are invalid for this cluster
 				return usageError("%w", err)
 			}
 			r := readiness.ReportCapacity(c.Context(), cluster, a.runOptions(nil).Options, readiness.CapacityTask{Tier: int(tier), Live: live, WhatIf: whatIf})
 			if err := c.Context().Err(); err != nil {
 				return err
 			}
-			a.view.Away("could not be asked", r.Away)
+			a.view.Away("could not be asked", r.Away) // warn about unreachable hosts
 			if err := showCapacity(a, r, format.Format); err != nil {
 				return err
 			}
@@ -114,6 +117,9 @@ func showCapacity(a *app, r readiness.CapacityReport, f view.Format) error {
 	return a.view.Capacity(r, f)
 }
 
+// capacityCode returns the exit code for a printed report, as an error. A failed check takes precedence over
+// unreachable hosts (r.Away). Warnings count only with --fail-on=warn, and include problems with waivers (r.Notes)
+// and missing data (r.Warnings).
 func capacityCode(r readiness.CapacityReport, on failOn) error {
 	worst := readiness.CapacityWorst(r.Checks)
 	switch {

@@ -7,6 +7,9 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
+// This file implements `drover check`, which reports by its exit code whether the cluster matches the inventory.
+// The "fleet's lock" is the cluster-wide lock that a drover run holds while it changes hosts.
+
 func checkCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   checkName,
@@ -46,6 +49,7 @@ inventory, check names it and exits with 2 if something differs, and otherwise w
 // checkName is the name of `drover check`, the only command with a default deadline.
 const checkName = "check"
 
+// runCheck probes the cluster. It repeats the steps of app.load, except that it opens no run log.
 func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.CheckReport, error) {
 	if err := cluster.ReadyToProvision().Err(); err != nil {
 		return provision.CheckReport{}, err
@@ -55,7 +59,7 @@ func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.C
 			return provision.CheckReport{}, err
 		}
 	}
-	tuneGC(cluster, true)
+	tuneGC(cluster, true) // a read-only run: favor low memory use
 	o := a.runOptions(nil)
 	o.Warn = nil // a cluster in sync prints nothing
 	return provision.Check(c.Context(), cluster, o)
@@ -71,7 +75,7 @@ func checkCode(r provision.CheckReport) error {
 		return unreachableExitCode(r.Away)
 	case !r.InSync():
 		return codeError{code: exitChanges}
-	case r.Run != nil:
+	case r.Run != nil: // in sync now, but a run with a different or unknown inventory is active
 		return codeError{code: exitBusy}
 	}
 	return nil

@@ -22,6 +22,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
+// This file has drover's root command with its global flags, and loads the inventory for the subcommands.
+
 // Streams are where a command reads and writes.
 type Streams struct {
 	In       io.Reader
@@ -31,23 +33,23 @@ type Streams struct {
 // app holds what all commands share: the streams and the root command's flags.
 type app struct {
 	streams   Streams
-	view      view.View
-	inventory []string
-	options   inventory.Options
-	logDir    string
-	secrets   redact.Cleaner
-	terminal  ask.Terminal
-	askSudo   bool
+	view      view.View         // renders results and messages
+	inventory []string          // the paths given with -i
+	options   inventory.Options // --var and --var-file
+	logDir    string            // --log-dir
+	secrets   redact.Cleaner    // removes known secrets from messages
+	terminal  ask.Terminal      // prompts for passwords
+	askSudo   bool              // --ask-become-pass
 	// sudoPassword returns the password from the prompt; nil without --ask-become-pass.
 	sudoPassword func(context.Context) (string, error)
-	log          *runlog.Log // only for commands that contact hosts
+	log          *runlog.Log // the log file of this run; nil for commands that keep none
 
 	input   *bufio.Reader  // reads answers to prompts; nil before the first
-	command *cobra.Command // set after parsing; later errors are not usage errors
+	command *cobra.Command // the running command; nil until the command line is parsed
 	changes bool           // the run has started to change hosts
 
-	deadline       deadline
-	nonInteractive bool // no prompts, and no removal of hosts
+	deadline       deadline // --deadline and its timers
+	nonInteractive bool     // no prompts, and no removal of hosts
 }
 
 // Run runs drover with its arguments and returns the exit code.
@@ -64,8 +66,8 @@ func Run(ctx context.Context, args []string, s Streams) int {
 	}
 }
 
-// abandon gives up on a run that has passed its deadline. The message has a timeout of its own,
-// because writing to standard error may block too.
+// abandon gives up on a run that has passed its deadline, and returns the exit code. Printing the error has a
+// timeout of its own, because writing to standard error may block too.
 func (a *app) abandon(ctx context.Context) int {
 	err := fmt.Errorf("%w and cut off: it did not end in time; a lock that it held is free when its lease ends; the same command goes on", &DeadlineError{a.deadline.limit})
 	written := make(chan struct{})
@@ -87,7 +89,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err != nil && a.command == nil {
-		err = codeError{exitUsage, err}
+		err = codeError{exitUsage, err} // cobra rejected the command line
 	}
 	if err != nil && a.command != nil {
 		err = withDeadline(a.command.Context(), err)
@@ -117,6 +119,7 @@ SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 		SilenceUsage: true, SilenceErrors: true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+			// Repeat is added to the drover commands that the output suggests.
 			a.command, a.view.Repeat = c, a.inventoryFlags()
 			if a.askSudo && a.nonInteractive {
 				return usageError("--ask-become-pass asks, and --non-interactive forbids that: write ssh { become_password = file(…) } into the inventory")
@@ -125,6 +128,8 @@ SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 				a.streams.Out, a.streams.Err = view.ASCII(a.streams.Out), view.ASCII(a.streams.Err)
 				a.view.Out, a.view.Err = a.streams.Out, a.streams.Err
 			}
+			// A command that changes hosts must go on if the reader of its output exits. The output then goes to
+			// the run's log.
 			if takesLock(c) {
 				a.view.Out = logOnWriteError{to: a.streams.Out, keep: func() report.Sink { return a.view.Keep }}
 			}
@@ -207,7 +212,7 @@ func group(use, short string, verbs ...*cobra.Command) *cobra.Command {
 	return c
 }
 
-// args adds a hint at --help to the errors of a cobra argument check.
+// args wraps a cobra argument check so that its errors refer to --help.
 func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(c *cobra.Command, given []string) error {
 		if err := check(c, given); err != nil {
@@ -272,14 +277,15 @@ func (a *app) readSilently() (*inventory.Cluster, error) {
 	return c, nil
 }
 
+// hideSecrets registers the inventory's secrets, so that they are redacted from messages.
 func (a *app) hideSecrets(c *inventory.Cluster) {
 	for _, secret := range c.Secrets() {
 		a.secrets.Hide(secret)
 	}
 }
 
-// load is the first step of every command that contacts hosts. It opens the run log, loads the
-// inventory and checks that it is complete enough to provision a cluster.
+// load is the first step of most commands that contact hosts. It opens the run log, loads the inventory and checks
+// that it is complete enough to provision a cluster. With --ask-become-pass it prompts for the sudo password.
 func (a *app) load() (*inventory.Cluster, error) {
 	a.keepLog()
 	c, err := a.read()

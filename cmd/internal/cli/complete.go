@@ -64,6 +64,8 @@ func (a *app) complete(root *cobra.Command) {
 	names := completedFlags()
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
+		// Cobra suggests file names by default. Turn that off for commands that take no arguments, which is found
+		// out by calling their validator with one.
 		takesNone := c.HasSubCommands() || c.Args != nil && c.Args(c, []string{""}) != nil
 		if c.ValidArgsFunction == nil && takesNone {
 			c.ValidArgsFunction = cobra.NoFileCompletions
@@ -91,7 +93,7 @@ func (a *app) complete(root *cobra.Command) {
 // offer suggests names from the inventory that are not on the command line yet.
 func (a *app) offer(names pick) cobra.CompletionFunc {
 	return func(c *cobra.Command, given []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		cluster, _ := a.options.LoadPart(a.paths()...)
+		cluster, _ := a.options.LoadPart(a.paths()...) // accepts an incomplete inventory
 		if cluster == nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -105,7 +107,7 @@ func (a *app) offer(names pick) cobra.CompletionFunc {
 	}
 }
 
-// completeHelp offers topics and commands.
+// completeHelp completes the arguments of `drover help`: pages of the embedded manual, and commands.
 func completeHelp(c *cobra.Command, given []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	root := c.Root()
 	var all []guide.Topic

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// confirmName asks a question that the operator confirms by typing the cluster's name. If yes is set, it does
-// not ask. The parameter not begins the error message, as in "not applied", and flag names the flag that skips
-// the question.
+// confirmName asks a question that the operator confirms by typing name, the cluster's name. It returns an error
+// for any other answer. If yes is set, it does not ask. The parameter "not" is the start of the error message, such
+// as "not applied". flag is the command-line flag that sets yes, which the error suggests.
 func (a *app) confirmName(ctx context.Context, name string, yes bool, question, not, flag string) error {
 	if yes {
 		return nil
@@ -25,7 +25,8 @@ func (a *app) confirmName(ctx context.Context, name string, yes bool, question, 
 	return err
 }
 
-// answer reads one line from standard input.
+// answer reads one line from standard input. It returns early if ctx is canceled, and returns "" at the end of the
+// input.
 func (a *app) answer(ctx context.Context) (string, error) {
 	answers := make(chan string, 1)
 	go func() { // may block until the process exits

@@ -9,11 +9,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// This file implements --deadline. It works in two steps: the command's context is canceled, so that the command
+// stops in an orderly way, and shortly after the deadline the process exits even if the command still runs.
+
 const (
 	// checkDeadline is the default deadline of `drover check`.
 	checkDeadline = time.Minute
-	// maxReserve limits how long before its deadline a run stops starting changes. Running changes
-	// get two thirds of that time; the rest is for releasing the lock and for the report.
+	// maxReserve is the upper limit of the reserve: the time before the deadline in which a run starts no more
+	// changes. Running changes get two thirds of it; the rest is for releasing the cluster-wide lock and for the
+	// report.
 	maxReserve = 45 * time.Second
 	// overtime is how long the process may outlive its deadline.
 	overtime = time.Second
@@ -48,7 +52,7 @@ func (d *deadline) begin(c *cobra.Command) error {
 		return nil
 	}
 	var reserve time.Duration
-	if takesLock(c) {
+	if takesLock(c) { // the command changes hosts
 		reserve = min(maxReserve, d.limit/3)
 		if d.grace = reserve * 2 / 3; d.grace > time.Second {
 			d.grace = d.grace.Truncate(time.Second) // it appears in messages
@@ -66,7 +70,8 @@ func (d *deadline) begin(c *cobra.Command) error {
 	return nil
 }
 
-// withDeadline adds the DeadlineError to err if the deadline has canceled ctx.
+// withDeadline adds the DeadlineError to err if the deadline has canceled ctx, so that the message names the cause.
+// An error that is not printed (see quiet) is left alone.
 func withDeadline(ctx context.Context, err error) error {
 	var late *DeadlineError
 	if quiet(err) || errors.As(err, &late) || !errors.As(context.Cause(ctx), &late) {

@@ -15,7 +15,7 @@ import (
 func etcdSnapshotCommand(a *app) *cobra.Command {
 	var format view.Format
 	var out string
-	var lock lockFlags
+	var lock lockFlags // --lock-wait and related flags
 	c := &cobra.Command{
 		Use:   "snapshot",
 		Short: "Take a snapshot of etcd, verify it, and keep it on a master",
@@ -40,6 +40,7 @@ with a key that only the masters have, so also back up
 			}
 			r := newRunner(a, cluster, runFlags{lock: lock}, nil)
 			defer r.close()
+			// Connect to the masters, which store the lock, and read its state. At least one must be reachable.
 			state := r.client.ReadLock(c.Context())
 			if err := cmp.Or(context.Cause(c.Context()), r.client.RequireMaster(state)); err != nil {
 				return err
@@ -47,12 +48,12 @@ with a key that only the masters have, so also back up
 			if err := r.acquireLock(c.Context(), state); err != nil {
 				return err
 			}
-			s, err := r.held.Snapshot(state, out)
+			s, err := r.held.Snapshot(state, out) // r.held is the lock that was just acquired
 			r.releaseLock()
 			if err != nil {
 				return err
 			}
-			a.view.Away("could not be asked", s.Away)
+			a.view.Away("could not be asked", s.Away) // warn about unreachable masters
 			return a.view.Snapshot(s, format)
 		},
 	}

@@ -11,6 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
+// This file defines drover's exit codes and maps errors to them. The "fleet's lock" is the cluster-wide lock that
+// lets only one drover run change the hosts at a time.
+
 // Exit codes. They are API: documented, tested, never reused.
 const (
 	exitOK          = 0
@@ -74,25 +77,28 @@ type Signal struct{ syscall.Signal }
 
 func (s Signal) Error() string { return "stopped by a signal: " + s.Signal.String() }
 
-// exitCode maps the result of a command to the process's exit code.
+// exitCode maps the result of a command to the process's exit code. An error may wrap several of these types, so
+// the order of the cases is their precedence.
 func exitCode(ctx context.Context, err error) int {
 	var own codeError
-	var problems diag.Problems
+	var problems diag.Problems // an invalid inventory
 	var unreachable *host.UnreachableError
 	var auth *host.AuthError
-	var unasked *provision.UnreachedMastersError
+	var unasked *provision.UnreachedMastersError // a new cluster is refused, because masters are unreachable
 	var busy *provision.LockBusyError
 	var lost *provision.LockLostError
 	var signal Signal
 	var late *DeadlineError
-	var cut *provision.ProbeInterruptedError
+	var cut *provision.ProbeInterruptedError // the run was stopped while it probed the hosts
 	switch {
 	case err == nil:
 		return exitOK
 	case errors.As(context.Cause(ctx), &signal):
-		return 128 + int(signal.Signal)
+		return 128 + int(signal.Signal) // the shell's convention
 	case errors.As(err, &own):
 		return own.code
+	// Hosts that had not answered when the run was stopped count as unreachable, unless the run was stopped because
+	// it lost the lock.
 	case errors.As(err, &cut) && len(cut.Hosts) > 0 && !errors.As(err, &lost):
 		return exitUnreachable
 	case errors.As(err, &late):

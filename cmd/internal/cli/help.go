@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 )
 
-// pageWidth is the column at which pages of the guide are wrapped. Code is not wrapped.
+// pageWidth is the column at which pages of the guide, drover's embedded manual, are wrapped. Code is not wrapped.
 const pageWidth = 80
 
 // helpCommand returns `drover help`, which shows a page of the embedded manual (package guide) or the help text
@@ -73,6 +73,7 @@ func subject(root *cobra.Command, given []string) (page string, command *cobra.C
 
 // suggestion returns "did you mean …?" if word is close to a known one, or "".
 func suggestion(word string, known []string) string {
+	// Build a dummy command tree, to use cobra's search for similar names.
 	all := &cobra.Command{SuggestionsMinimumDistance: 2}
 	for _, name := range known {
 		all.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
@@ -131,7 +132,7 @@ func topicList(root *cobra.Command) string {
 	return b.String()
 }
 
-// pageText renders a page, with a hint at the command of the same name.
+// pageText renders a page of the guide. If a command has the same name, it adds a pointer to that command's --help.
 func pageText(root *cobra.Command, page string) string {
 	source, _ := guide.Source(page)
 	text := strings.TrimSuffix(guide.Text(source, pageWidth), "\n")

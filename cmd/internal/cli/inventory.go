@@ -15,6 +15,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file implements `drover inventory show` and `drover inventory fmt`. The inventory is the set of HCL files
+// that describes the cluster.
+
 func inventoryShowCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
@@ -59,6 +62,8 @@ form, and files that do not parse, are left alone.`,
 	return c
 }
 
+// formatInventoryFile formats all inventory files at paths, and prints the names of those that change. If check is
+// set, it writes nothing and reports changes by the exit code.
 func formatInventoryFile(a *app, paths []string, check bool) error {
 	files, problems := inventory.Files(paths...)
 	changes := false

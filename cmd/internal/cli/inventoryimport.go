@@ -21,12 +21,15 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
+// This file implements `drover inventory import puppetdb`, which generates one file of the inventory from the hosts
+// in PuppetDB. A row is the entry of one host in that file.
+
 // puppetImport holds the flags of `drover inventory import puppetdb`.
 type puppetImport struct {
 	given  inventory.PuppetDB // settings from flags
-	maxAge time.Duration
-	out    string
-	check  bool
+	maxAge time.Duration      // age after which a host's facts are stale; 0 if not given
+	out    string             // the file to generate
+	check  bool               // write nothing, only report whether the file would change
 	format view.Format
 }
 
@@ -91,6 +94,7 @@ func importPuppetDB(ctx context.Context, a *app, i *puppetImport) error {
 	if err != nil {
 		return err
 	}
+	// Load only the hand-written part of the inventory: a nil entry in Instead hides the generated file.
 	o := a.options
 	o.Instead = map[string][]byte{i.out: nil}
 	manual, problems := o.LoadPart(a.paths()...)
@@ -109,6 +113,7 @@ func importPuppetDB(ctx context.Context, a *app, i *puppetImport) error {
 		return err
 	}
 	after := inventory.Generated(found.Rows, comment(settings.Cluster))
+	// Validate the inventory with the new content before anything is written.
 	o.Instead[i.out] = after
 	if err := checkImported(a, o, i.out); err != nil {
 		return err
@@ -209,7 +214,8 @@ func checkImported(a *app, o inventory.Options, out string) error {
 	return nil
 }
 
-// write replaces the output file atomically.
+// write creates or replaces the output file atomically. before is its old content, or nil if it does not exist. An
+// existing file keeps its mode and owner.
 func (i *puppetImport) write(before, after []byte) error {
 	if before != nil {
 		return replace(i.out, after)

@@ -18,6 +18,9 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
+// This file implements `drover inventory init`, which gathers facts from hosts over SSH and writes a first
+// inventory: the HCL file that describes a cluster.
+
 // firstInventory holds the arguments and flags of `drover inventory init`.
 type firstInventory struct {
 	provision.DraftRequest
@@ -122,7 +125,9 @@ func (i *firstInventory) check() error {
 	return nil
 }
 
-// chooseFile sets the output file and the cluster's default name.
+// chooseFile sets the output file and the cluster's default name. paths are the inventory's paths, from -i or the
+// defaults. It refuses to overwrite a file and, without --out, to write into a directory that already has an
+// inventory.
 func (i *firstInventory) chooseFile(paths []string) error {
 	given := i.out != ""
 	i.next = "-i " + host.Quote(i.out) + " "
@@ -143,6 +148,7 @@ func (i *firstInventory) chooseFile(paths []string) error {
 		if err != nil {
 			return err
 		}
+		// The default is the name of the output file's directory, in lower case and with hyphens.
 		i.Cluster = strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(filepath.Base(filepath.Dir(abs))))
 	}
 	if i.out == "-" {
@@ -166,7 +172,8 @@ func (i *firstInventory) chooseFile(paths []string) error {
 	return nil
 }
 
-// requireAllReached lists the hosts that did not answer, and returns an error if there are any.
+// requireAllReached lists the hosts that did not answer, and returns an error if there are any. The phrase what is
+// printed after each host's name.
 func requireAllReached(ctx context.Context, a *app, what string, unreachable map[string]error) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -179,8 +186,8 @@ func requireAllReached(ctx context.Context, a *app, what string, unreachable map
 	return unreachableExitCode(unreachable)
 }
 
-// tryInventory loads the draft and logs in to the hosts with its names, addresses and sudo
-// settings, as later commands will.
+// tryInventory verifies the generated inventory d before it is written. It loads d from memory, and logs in to the
+// hosts with d's names, addresses and sudo settings, as later commands will.
 func tryInventory(ctx context.Context, a *app, i *firstInventory, d provision.Draft) error {
 	name := i.out
 	if name == "-" {
@@ -197,6 +204,8 @@ func tryInventory(ctx context.Context, a *app, i *firstInventory, d provision.Dr
 	return requireAllReached(ctx, a, "was reached, but not with the name, address and user that the inventory would have", s.Away)
 }
 
+// writeFirst prints the notes about the generated inventory, writes it to a new file or to standard output, and
+// suggests the next command.
 func writeFirst(a *app, i *firstInventory, d provision.Draft) error {
 	for _, n := range d.Notes {
 		a.view.Note(n)

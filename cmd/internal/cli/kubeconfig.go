@@ -15,6 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
+// kubeconfigCommand returns `drover kubeconfig`, which gives kubectl an administrator's access to the cluster.
 func kubeconfigCommand(a *app) *cobra.Command {
 	name := ""
 	c := &cobra.Command{
@@ -77,7 +78,8 @@ whose API server is ready. It is enough that one master answers.`,
 	return c
 }
 
-// kubeconfigFile returns the file to merge into, or nil for standard output.
+// kubeconfigFile returns the file to merge into, or nil for standard output. given holds the command's arguments,
+// and name is the name of the context.
 func kubeconfigFile(given []string, name string) (*kubeconfig.File, error) {
 	switch {
 	case len(given) == 0:
@@ -118,6 +120,7 @@ func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfig.File, login kubec
 	}
 	a.view.Note(fmt.Sprintf(done, login.Name, file.Path, login.Until().Format("2006-01-02")))
 	a.view.Note(fmt.Sprintf("try it: %s --context %s get nodes", use, host.Quote(login.Name)))
+	// Standard output alone goes to an empty file: the user probably expected the kubeconfig to be written there.
 	if out, errs := redirectTarget(a.streams.Out), redirectTarget(a.streams.Err); out != nil && out.Size() == 0 && errs == nil {
 		a.view.Note(fmt.Sprintf("nothing is printed, so the file that takes the output stays empty: `%s -` prints a kubeconfig", c.CommandPath()))
 	}

@@ -15,13 +15,16 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
+// This file has the flags for the fleet lock, and the commands `drover lock show`, `drover lock break` and `drover
+// history`.
+
 // lockFlags configure how a command acquires the fleet lock: a lease, stored on a majority of the masters, that
 // allows only one drover run at a time to change the cluster's hosts.
 type lockFlags struct {
-	wait, lease time.Duration
-	without     bool     // proceed if too few masters are left for a quorum
-	noQuorumFix string   // advice to add to the error in that case
-	breaks      []string // the runs to take the lock from
+	wait, lease time.Duration // how long to wait for the lock; how long it is valid without renewal
+	without     bool          // proceed if too few masters are left for a quorum
+	noQuorumFix string        // advice to add to the error in that case
+	breaks      []string      // IDs of the runs to take the lock from
 }
 
 func (f *lockFlags) add(c *cobra.Command) {
@@ -31,9 +34,11 @@ func (f *lockFlags) add(c *cobra.Command) {
 	_ = c.Flags().MarkHidden("lock-lease") // fails only for an unknown flag
 }
 
-// takesLock reports whether a command changes hosts.
+// takesLock reports whether a command changes hosts. Such commands have the flag --lock-wait.
 func takesLock(c *cobra.Command) bool { return c.Flags().Lookup("lock-wait") != nil }
 
+// lockRequest turns the flags into a request for the lock. Its Reason, the command line without flags, is what
+// other runs show about the holder.
 func (a *app) lockRequest(f lockFlags) provision.LockRequest {
 	return provision.LockRequest{
 		Reason: strings.Join(append([]string{a.command.CommandPath()}, a.command.Flags().Args()...), " "),
@@ -71,7 +76,7 @@ nothing. Exit code 69: a master is unreachable.`,
 	return c
 }
 
-// readLock reads the lock and warns about unreachable masters.
+// readLock reads the lock and warns about unreachable masters, whose errors are in the result's Away.
 func readLock(ctx context.Context, a *app, cluster *inventory.Cluster) (provision.LockState, error) {
 	client := provision.NewClient(cluster, a.runOptions(nil))
 	defer client.Close()
@@ -107,10 +112,10 @@ at most two minutes, and immediately for runs on the same machine.`,
 			if err := a.view.Lock(s, view.Text); err != nil {
 				return err
 			}
-			if len(s.Masters) == 0 {
+			if len(s.Masters) == 0 { // no master answered
 				return unreachableExitCode(s.Away)
 			}
-			if !s.Held && !s.Claimed() {
+			if !s.Held && !s.Claimed() { // no run has a valid lease, not even on a minority of the masters
 				return a.view.Line("nothing to break.")
 			}
 			if !yes {
@@ -137,7 +142,7 @@ func breakLock(ctx context.Context, r *runner, s provision.LockState) error {
 		return err
 	}
 	a := r.app
-	a.changes = true
+	a.changes = true // from here on, a failure also prints the path of the run's log
 	s = r.client.ConnectAll(ctx, s)
 	if err := r.acquireLock(ctx, s); err != nil {
 		return err

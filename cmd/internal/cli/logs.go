@@ -37,7 +37,7 @@ func (a *app) keepLog() {
 	}
 	a.log = log
 	if log != nil {
-		a.view.Keep = log
+		a.view.Keep = log // from now on, every message also goes to the log
 	}
 }
 

@@ -17,6 +17,9 @@ import (
 	"github.com/droverctl/drover/provision/operation/upgrade"
 )
 
+// This file has the commands `drover node add`, `remove`, `drain`, `cordon` and `uncordon`. It also has the flags
+// for draining and removing nodes, which plan, apply and `node replace` share.
+
 func nodeAddCommand(a *app) *cobra.Command {
 	var run runFlags
 	c := &cobra.Command{
@@ -150,7 +153,7 @@ func schedulingCommand(a *app, c *cobra.Command, of func(nodes []string) operati
 // unique returns the names sorted and without duplicates.
 func unique(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
-// checkRemoval validates a removal before any host is contacted.
+// checkRemoval validates a removal before any host is contacted. At least one master of the inventory must stay.
 func checkRemoval(a *app, cmd *cobra.Command, c *inventory.Cluster, o remove.Options) error {
 	if takesLock(cmd) { // false for `drover plan`, which may preview a removal without an operator
 		if err := a.requireOperator("removes no host", "drover node remove NAME --auto-approve"); err != nil {
@@ -183,10 +186,10 @@ func checkAdded(c *inventory.Cluster, names []string) error {
 	return nil
 }
 
-// drainFlags configure a drain. They have the names of kubectl's flags.
+// drainFlags configure a drain. Except for --if-stuck, they are named after the flags of `kubectl drain`.
 type drainFlags struct {
-	force, emptyDir, noEviction bool
-	grace                       int64
+	force, emptyDir, noEviction bool  // --force, --delete-emptydir-data, --disable-eviction
+	grace                       int64 // in seconds; negative: each pod's own grace period
 	timeout                     time.Duration
 	stuck                       stuckFlag
 }
@@ -216,11 +219,12 @@ func (f *drainFlags) options() operation.DrainOptions {
 	if f.grace >= 0 {
 		o.GraceSeconds = &f.grace
 	}
+	// Settle waits until the evicted pods are ready elsewhere before the next node is drained.
 	o.Limit, o.IfStuck, o.Settle = f.timeout, operation.IfStuck(f.stuck), true
 	return o
 }
 
-// stuckFlag is the value of --if-stuck.
+// stuckFlag is the value of --if-stuck: whether a node whose drain times out stays cordoned or becomes schedulable.
 type stuckFlag string
 
 func (f *stuckFlag) String() string { return string(*f) }
@@ -240,6 +244,8 @@ func (f *stuckFlag) Set(s string) error {
 // removeFlags configure a removal.
 type removeFlags struct {
 	drainFlags
+	// unreachable permits removing machines that drover cannot connect to. withoutRoom permits removing nodes whose
+	// pods do not fit on the other nodes.
 	unreachable, withoutRoom bool
 }
 
@@ -257,7 +263,7 @@ func (f *removeFlags) options(names []string) remove.Options {
 
 // pruneFlags select the operation of plan and apply: --prune, and for plan also --replace and --upgrade.
 type pruneFlags struct {
-	names, replaced []string
+	names, replaced []string // the hosts given with --prune, and with --replace
 	upgrade         bool
 	removeFlags
 }
@@ -309,6 +315,7 @@ func (f *pruneFlags) operation(a *app, cmd *cobra.Command, c *inventory.Cluster)
 		o := f.options(f.names)
 		return remove.Prune{Options: o}, checkRemoval(a, cmd, c, o)
 	case len(f.replaced) > 0:
+		// Only plan has --replace. InWaves accepts nodes that would have to be replaced in several groups.
 		return replacement(a, cmd, c, remove.Replace{Options: f.options(f.replaced), InWaves: true})
 	case f.upgrade:
 		return upgrade.Operation{}, nil
@@ -321,6 +328,7 @@ func (f *pruneFlags) named() string {
 	return named("prune", unique(f.names)) + named("replace", unique(f.replaced))
 }
 
+// named returns " --FLAG NAME" for each name.
 func named(flag string, names []string) (text string) {
 	for _, name := range names {
 		text += " --" + flag + " " + name
@@ -330,7 +338,7 @@ func named(flag string, names []string) (text string) {
 
 // removalFlag returns the name of a removal flag that was set, or "".
 func removalFlag(c *cobra.Command) (name string) {
-	own := &cobra.Command{}
+	own := &cobra.Command{} // only used to list the removal flags
 	(&removeFlags{}).add(own)
 	own.Flags().VisitAll(func(flag *pflag.Flag) {
 		if c.Flags().Changed(flag.Name) {

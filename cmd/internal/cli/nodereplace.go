@@ -13,6 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/operation/remove"
 )
 
+// nodeReplaceCommand returns `drover node replace`.
 func nodeReplaceCommand(a *app) *cobra.Command {
 	run := runFlags{done: "replaced"}
 	var flags removeFlags
@@ -59,6 +60,7 @@ master's disk holds the cluster's keys.`,
 			if err != nil {
 				return err
 			}
+			// A wave is a group of nodes whose pods fit on the other nodes. Each wave gets a plan of its own.
 			if waves := r.plan.Waves(); len(waves) > 1 {
 				r.close()
 				return replaceInWaves(a, c, cluster, replace, waves, run)
@@ -72,7 +74,7 @@ master's disk holds the cluster's keys.`,
 	return c
 }
 
-// replaceInWaves replaces one group of nodes after the other, and stops at the first failure.
+// replaceInWaves replaces one group of nodes (a wave) after the other, and stops at the first failure.
 func replaceInWaves(a *app, c *cobra.Command, cluster *inventory.Cluster, replace remove.Replace, waves [][]string, run runFlags) error {
 	a.view.Warn("not all of them can be out of service at once, so they go in %d waves: what runs on those of one has room on the others", len(waves))
 	var changed error
@@ -82,6 +84,8 @@ func replaceInWaves(a *app, c *cobra.Command, cluster *inventory.Cluster, replac
 		}
 		replace.Names, run.shows = names, a.fullPlan(named("replace", names))
 		err := a.operate(c, cluster, replace, run)
+		// With --detailed-exitcode, a successful wave returns exitChanges. That is no failure: return it at the
+		// end.
 		if code := (codeError{}); errors.As(err, &code) && code.code == exitChanges {
 			changed = err
 			continue

@@ -14,7 +14,8 @@ import (
 // This file supports unattended callers such as Puppet. They cannot answer prompts, must not remove machines,
 // and may close the output early.
 
-// requireOperator refuses, under --non-interactive, an action that needs an operator's decision.
+// requireOperator refuses, under --non-interactive, an action that needs an operator's decision. what completes the
+// message, as in "removes no host". instead is the command that the operator has to run.
 func (a *app) requireOperator(what, instead string) error {
 	if !a.nonInteractive {
 		return nil
@@ -25,6 +26,8 @@ func (a *app) requireOperator(what, instead string) error {
 // forbidRemovals refuses, under --non-interactive, any plan that removes or resets a machine.
 func forbidRemovals(a *app, p plan.Plan) error {
 	for _, c := range p.Pending() {
+		// What returns "KIND:NAME". Deleting a "node" deletes a Node object; a "reset" removes drover's files and
+		// services from a host.
 		kind, _, _ := strings.Cut(c.ID.What(), ":")
 		if c.Action == plan.Delete && (kind == "node" || kind == "reset") {
 			if err := a.requireOperator("removes no host, and this would be done: "+string(c.ID), "drover apply"); err != nil {

@@ -10,6 +10,8 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
+// This file has the commands that examine hosts without needing a cluster: `drover facts` and `drover preflight`.
+
 func factsCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
@@ -95,7 +97,8 @@ unreachable, whatever was found on the others.`,
 	return c
 }
 
-// warnNotSurveyed warns about hosts whose facts could not be gathered.
+// warnNotSurveyed warns about the unreachable hosts (s.Away), whose facts could not be gathered. If the command was
+// interrupted, it returns that error instead.
 func warnNotSurveyed(ctx context.Context, a *app, s readiness.Survey) error {
 	if err := ctx.Err(); err != nil {
 		return err

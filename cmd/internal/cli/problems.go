@@ -10,7 +10,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// runChecks prints the problems that the plan's checks find, and refuses the run if one is an error.
+// runChecks runs the checks that precede a change: those of the operation itself, preflight and capacity. It prints
+// the problems that they find, and refuses the run if one is an error that the inventory does not waive (accept).
 func (r *runner) runChecks(ctx context.Context) error {
 	for _, check := range r.client.Checks(r.plan) {
 		problems, err := check.Run(ctx, r.plan.Plan)
@@ -25,7 +26,8 @@ func (r *runner) runChecks(ctx context.Context) error {
 	return nil
 }
 
-// previewChecks warns about the problems that would stop command from applying the plan.
+// previewChecks is runChecks for `drover plan`: it only warns about the problems that would stop command, such as
+// "apply". It finds only those problems that need no further queries to the hosts.
 func (r *runner) previewChecks(ctx context.Context, command string) error {
 	for _, check := range r.client.Checks(r.plan) {
 		problems, err := check.Preview(ctx, r.plan.Plan)
@@ -43,13 +45,14 @@ func (r *runner) previewChecks(ctx context.Context, command string) error {
 func refusal(done, check string, problems diag.Problems) error {
 	problems = slices.DeleteFunc(slices.Clone(problems), func(p diag.Problem) bool { return !p.Stops() })
 	text, code := fmt.Sprintf("not %s, and nothing was touched: fix what FAILs", cmp.Or(done, "applied")), exitError
-	if check != "" {
+	if check != "" { // the operation's own check has no name, and cannot be waived
 		text += fmt.Sprintf(", or waive it in the inventory with a reason: %s { waive %q { … } } (`drover %[1]s --help`)",
 			check, problems[0].Code)
 	}
 	if check == "capacity" {
 		code = exitCapacity
 	}
+	// An underlying error, such as an unreachable host, decides the exit code.
 	var causes []error
 	for _, p := range problems {
 		causes = append(causes, p.Err)

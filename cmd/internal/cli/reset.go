@@ -6,9 +6,12 @@ import (
 	"github.com/droverctl/drover/provision/operation/reset"
 )
 
+// resetCommand returns `drover reset`, which uninstalls the cluster from hosts.
 func resetCommand(a *app) *cobra.Command {
 	var o reset.Operation
 	var confirm string
+	// Most of these fields reword the prompt and the messages of apply. onlyShown limits --confirm to the plan that
+	// was shown: if another run changes that plan, the reset fails.
 	run := runFlags{
 		done: "reset", leftOut: "is left as it is", onlyShown: true,
 		asks: question{"Remove all this? It cannot be undone.", "not reset", "--confirm=NAME"},
@@ -46,6 +49,7 @@ fleet's lock; if too many masters are permanently lost for that, use --without-l
 					return usageError("the inventory has no host %q: `drover inventory show` lists them", name)
 				}
 			}
+			// --confirm replaces the prompt, and the plan is shown in reset's own format.
 			o.Hosts, run.yes, run.overview = unique(hosts), confirm != "", a.view.Reset
 			err = a.operate(c, cluster, o, run)
 			if err == nil && len(hosts) > 0 {

@@ -18,7 +18,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// runFlags configure how a command asks for approval, locks and reports.
+// runFlags configure how a command that changes hosts asks for approval, locks and reports. Some fields come from
+// command-line flags; the command sets the others.
 type runFlags struct {
 	yes      bool // --auto-approve
 	detailed bool // --detailed-exitcode
@@ -125,7 +126,7 @@ func (r *runner) apply(ctx context.Context) error {
 	if len(r.plan.Pending()) == 0 {
 		return planExitCode(r.plan, false)
 	}
-	r.app.changes = true
+	r.app.changes = true // from here on, a failure also prints the path of the run's log
 	progress := r.app.view.Progress(r.plan.Plan)
 	result := r.held.Apply(r.plan, progress)
 	progress.Close()
@@ -156,6 +157,7 @@ func (r *runner) approveAndLock(ctx context.Context) error {
 		if err := r.acquireLock(ctx, r.plan); err != nil {
 			return err
 		}
+		// Stale means that another run may have changed the cluster between planning and locking.
 		if !contended && !r.held.Stale(r.plan) {
 			return nil
 		}
@@ -167,6 +169,7 @@ func (r *runner) approveAndLock(ctx context.Context) error {
 
 // reviewPlan prints and checks the plan. contended means that another run may have caused the changes or the error.
 func (r *runner) reviewPlan(ctx context.Context) (contended bool, err error) {
+	// A saved plan approves only its own changes. Without a saved plan, covers returns nil.
 	if err := r.saved.covers(r.plan.Plan); err != nil {
 		return r.contended(ctx), err
 	}
@@ -194,7 +197,8 @@ func (r *runner) show() error {
 	return r.app.view.Overview(r.plan.Plan, r.shows)
 }
 
-// contended reports whether to wait for another run. A non-interactive run that lacks approval fails without waiting.
+// contended reports whether to wait for another run, which holds the lock or has held it since the plan was made. A
+// non-interactive run that lacks approval fails without waiting.
 func (r *runner) contended(ctx context.Context) bool {
 	return r.held == nil && (r.approved || !r.app.nonInteractive) && r.client.Contended(ctx, r.plan)
 }
@@ -207,7 +211,8 @@ func (r *runner) confirm(ctx context.Context) error {
 	return err
 }
 
-// acquireLock acquires the fleet lock, unless it is held.
+// acquireLock acquires the fleet lock, unless this run already holds it. basis is the plan or, for a command
+// without one, the state of the lock that was read.
 func (r *runner) acquireLock(ctx context.Context, basis provision.LockBasis) (err error) {
 	if r.held != nil {
 		return nil
@@ -234,6 +239,7 @@ func (r *runner) planAgain() error {
 	if err != nil {
 		return err
 	}
+	// drift lists the differences between the previous plan and the new one.
 	drift, err := plan.Drift(r.plan.Plan, p.Plan)
 	if err != nil {
 		return err
@@ -242,6 +248,7 @@ func (r *runner) planAgain() error {
 	if len(drift) > 0 && r.yes && r.onlyShown {
 		return errors.New("nothing was removed: another drover changed what there is to remove in the meantime: run it again and review the new plan")
 	}
+	// A plan that has changed must be shown and approved again.
 	if r.plan, r.shown = p, len(drift) == 0; !r.shown {
 		r.app.view.Note("another run changed the cluster: this is the new plan")
 		r.approved = r.autoApproved()

@@ -8,10 +8,10 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// runExitCode returns the exit code of a run whose report was printed. With detailed (--detailed-exitcode), a
-// successful run that changed something exits with exitChanges.
+// runExitCode returns the exit code of a run whose report was printed, as a codeError without a message, or nil for
+// success. With detailed (--detailed-exitcode), a successful run that changed something exits with exitChanges.
 func runExitCode(ctx context.Context, p *provision.Plan, r report.Report, detailed bool) error {
-	if r.Stopped != nil {
+	if r.Stopped != nil { // the run ended early, as after a signal or at its deadline
 		return codeError{code: exitCode(ctx, r.Stopped)}
 	}
 	for _, o := range r.Failed() {
@@ -19,7 +19,8 @@ func runExitCode(ctx context.Context, p *provision.Plan, r report.Report, detail
 			return codeError{code: exitCode(ctx, o.Err)}
 		}
 	}
-	// Changes that were deferred because of unreachable hosts get the exit code of those hosts.
+	// Failed lists every change that is not done; here, those were deferred or skipped. If hosts are unreachable,
+	// they count as the cause, and planExitCode returns their exit code.
 	if len(r.Failed()) > 0 && len(p.Unreachable) == 0 {
 		return codeError{code: exitError}
 	}

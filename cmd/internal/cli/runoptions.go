@@ -15,10 +15,12 @@ import (
 // runOptions returns the options for a command that contacts hosts. p shows the progress of
 // probing; it may be nil.
 func (a *app) runOptions(p *view.Progress) provision.Options {
+	// Grace is how long running changes may take to finish after the run is stopped.
 	o := provision.Options{Grace: a.deadline.grace, Cache: cacheDir()}
+	// Command records each command that is sent to a host in the run's log.
 	o.Command, o.SudoPassword = a.log.Command, a.sudoPassword
 	o.Warn = func(text string) { a.view.Warn("%s", text) }
-	if p != nil {
+	if p != nil { // warnings go through the progress display, which would otherwise draw over them
 		o.Sink = p
 		o.Warn = func(text string) {
 			p.Event(report.Event{Time: time.Now(), Kind: report.Warning, Text: text})
@@ -39,7 +41,7 @@ func cacheDir() string {
 	return filepath.Join(dir, "drover")
 }
 
-// probeProgress starts the progress display for probing hosts.
+// probeProgress starts the progress display for probing hosts, which reads their current state over SSH.
 func (a *app) probeProgress(c *inventory.Cluster, hosts []inventory.Host) *view.Progress {
 	var names []string
 	for _, h := range hosts {
@@ -50,9 +52,9 @@ func (a *app) probeProgress(c *inventory.Cluster, hosts []inventory.Host) *view.
 	return a.view.Hosts("looked at", names)
 }
 
-// tuneGC tunes the garbage collector for large fleets. Read-only runs, which Puppet starts often, collect early
-// to save memory. Other runs collect late, under a soft limit of 512 KiB a host: collecting took a fifth of their
-// CPU time.
+// tuneGC tunes the garbage collector for large clusters. Read-only runs, which Puppet starts often, collect more
+// often to save memory. Other runs collect less often, because garbage collection took a fifth of their CPU time; a
+// soft memory limit of 512 KiB per host bounds their heap.
 func tuneGC(cluster *inventory.Cluster, readOnly bool) {
 	switch n := len(cluster.Hosts()); {
 	case n <= large:

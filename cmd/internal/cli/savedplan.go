@@ -14,6 +14,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file handles saved plans: `drover plan --out FILE` writes one, and `drover apply FILE` proceeds only if the
+// plan that it makes has the same changes.
+
 // savePlan writes a plan to a file that only its owner can read. A plan holds no secrets, but it reveals
 // misconfigurations.
 func savePlan(path string, p plan.Plan) error {
@@ -74,10 +77,11 @@ func (ap *approval) of(c *inventory.Cluster) error {
 	return fmt.Errorf("%s is a plan of the cluster %q, and the inventory is of %q, so nothing was touched: give the inventory it was made from with -i", ap.path, ap.plan.Cluster, c.Name)
 }
 
-// maxDrift is how many differences are listed.
+// maxDrift is how many differences between the saved plan and the current one are listed.
 const maxDrift = 20
 
-// covers returns an error that lists the differences unless p is the approved plan.
+// covers returns nil if the current plan p has the same changes as the saved plan. Otherwise its error lists the
+// differences.
 func (ap *approval) covers(p plan.Plan) error {
 	if ap == nil {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/status"
 )
 
+// statusCommand returns `drover status`.
 func statusCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
@@ -54,5 +55,5 @@ func inspect(ctx context.Context, a *app, show func(*status.Observation) (health
 	if err := cmp.Or(err, unreachableExitCode(o.Unreachable)); err != nil || healthy {
 		return err
 	}
-	return codeError{code: exitChanges}
+	return codeError{code: exitChanges} // exit code 2, which here means that there are problems
 }

@@ -6,8 +6,9 @@ import (
 	"github.com/droverctl/drover/provision/operation/upgrade"
 )
 
+// upgradeCommand returns `drover upgrade`.
 func upgradeCommand(a *app) *cobra.Command {
-	run := runFlags{done: "upgraded"}
+	run := runFlags{done: "upgraded"} // the verb for messages such as "not upgraded"
 	c := &cobra.Command{
 		Use:   "upgrade",
 		Short: "Install the versions that the inventory sets, while pods run on",
@@ -36,7 +37,7 @@ are skipped, and the next run upgrades them.`,
 			if err != nil {
 				return err
 			}
-			run.shows = a.fullPlan(" --upgrade")
+			run.shows = a.fullPlan(" --upgrade") // the command that is suggested for seeing every change
 			return a.operate(c, cluster, upgrade.Operation{}, run)
 		},
 	}

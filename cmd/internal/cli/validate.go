@@ -35,6 +35,7 @@ func (f *failOn) Set(s string) error {
 func (f *failOn) Type() string    { return "severity" }
 func (f *failOn) Words() []string { return []string{string(failOnError), string(failOnWarn)} }
 
+// validateCommand returns `drover validate`.
 func validateCommand(a *app) *cobra.Command {
 	var format view.Format
 	on := failOnError
@@ -57,8 +58,10 @@ mesh and the limits of the BIG-IPs. It touches no host.`,
 			v := view.Validation{}
 			v.Cluster, v.Problems = a.options.Load(a.paths()...)
 			if v.Cluster != nil {
+				// Add two kinds of problems that Load leaves out: settings that are invalid for a component's
+				// default version (Assumed), and a missing list of masters (ReadyToProvision).
 				v.Problems = slices.Concat(v.Problems, v.Cluster.Assumed(), v.Cluster.ReadyToProvision())
-				var notes diag.Problems
+				var notes diag.Problems // problems with the inventory's waivers of capacity checks
 				v.Capacity, notes = readiness.ValidateCapacity(v.Cluster, time.Now())
 				v.Problems = append(v.Problems, notes...)
 				v.Problems.Sort()

@@ -13,9 +13,9 @@ import (
 // whatIfFlags are the flags of `drover capacity` that describe hypothetical changes.
 type whatIfFlags struct {
 	addNodes     int
-	like, grow   string
-	remove, lose []string
-	workloads    []string
+	like, grow   string   // the node that added nodes are copies of; the factor for the number of pods
+	remove, lose []string // hosts that are removed; failure domains that are down
+	workloads    []string // additional workloads, as NAME=REPLICAS,CPU,MEMORY
 }
 
 func (w *whatIfFlags) add(c *cobra.Command) {
@@ -31,6 +31,7 @@ func (w *whatIfFlags) add(c *cobra.Command) {
 // maxWhatIf is the upper limit of --add-nodes and --grow.
 const maxWhatIf = 5000
 
+// read validates the flags and returns the changes that the capacity checks are to assume.
 func (w *whatIfFlags) read(c *cobra.Command) (readiness.CapacityWhatIf, error) {
 	out := readiness.CapacityWhatIf{AddNodes: w.addNodes, Like: w.like, Remove: w.remove, Lose: w.lose}
 	if c.Flags().Changed("add-nodes") {

@@ -13,8 +13,8 @@ const gap = "  "
 // cell matches one cell of a Markdown table row. \| is an escaped bar inside the cell.
 var cell = regexp.MustCompile(`(?:\\\||[^|])+`)
 
-// writeTable writes a table with columns that fit their content. If it is too wide, the widest
-// columns are wrapped.
+// writeTable renders the lines of a Markdown table as plain text, with columns that fit their content. If the table
+// is wider than width, the widest columns are wrapped.
 func writeTable(b *strings.Builder, lines []string, width int) {
 	var rows [][]string
 	for _, line := range lines {

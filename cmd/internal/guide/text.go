@@ -69,6 +69,7 @@ func beginsBlock(line string) bool {
 		strings.HasPrefix(line, fence) || strings.HasPrefix(line, comment) || strings.HasPrefix(line, "|")
 }
 
+// writeBlock renders one block. Comments are dropped, and code is indented.
 func writeBlock(b *strings.Builder, lines []string, width int) {
 	first := lines[0]
 	switch {
@@ -91,7 +92,7 @@ func writeBlock(b *strings.Builder, lines []string, width int) {
 			b.WriteString(strings.Repeat(under, ansi.StringWidth(text)) + "\n")
 		}
 	default:
-		mark := item.FindString(first)
+		mark := item.FindString(first) // the bullet or number of a list item; "" for a paragraph
 		text := inline(strings.TrimPrefix(strings.Join(lines, "\n"), mark))
 		for n, line := range wrap(text, width-len(mark)) {
 			if n > 0 {
@@ -102,7 +103,8 @@ func writeBlock(b *strings.Builder, lines []string, width int) {
 	}
 }
 
-// marked matches inline markup: code, a link or bold text.
+// marked matches inline markup: code, a link or bold text. Its groups are the link's label, the link's target, and
+// the bold text.
 var marked = regexp.MustCompile("`[^`]*`|\\[((?:[^\\]`]|`[^`]*`)+)\\]\\(([^)\\s]+)\\)|\\*\\*((?:[^*`]|`[^`]*`)+)\\*\\*")
 
 // inline renders inline markup, and keeps the backticks of code. A link to a page becomes its help
@@ -153,6 +155,7 @@ func wrap(text string, width int) []string {
 	return append(lines, line)
 }
 
+// words splits text at the places where a line may break. Inline code stays in one piece unless it exceeds width.
 func words(text string, width int) []string {
 	var out []string
 	for _, w := range word.FindAllString(text, -1) {

@@ -117,6 +117,7 @@ func read(path string) (*api.Config, error) {
 		err = errors.New(what)
 	}
 	if err == nil {
+		// clientcmd.Load ignores unknown fields, so rewriting the file would drop them.
 		err = yaml.UnmarshalStrict(content, &v1.Config{})
 	}
 	if err != nil {

@@ -33,6 +33,7 @@ func NewLogin(name string, content []byte) (Login, error) {
 		return Login{}, fmt.Errorf("the kubeconfig of %s: %w", name, err)
 	}
 	l := Login{Name: name}
+	// The empty loops take the only entry of each map, whatever its name is.
 	for _, l.cluster = range config.Clusters {
 	}
 	for _, l.user = range config.AuthInfos {

@@ -58,7 +58,7 @@ var patterns = []*regexp.Regexp{
 }
 
 var (
-	long = regexp.MustCompile(`[A-Za-z0-9+/]{64,}={0,2}`)
+	long = regexp.MustCompile(`[A-Za-z0-9+/]{64,}={0,2}`) // a long run of base64 characters
 	hex  = regexp.MustCompile(`^[0-9a-f]*$`)
 )
 

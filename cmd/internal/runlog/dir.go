@@ -66,9 +66,10 @@ func fileName(at time.Time, command string) string {
 	return fmt.Sprintf("%s-%d-%s.jsonl", at.UTC().Format("20060102T150405.000Z"), os.Getpid(), command)
 }
 
+// logName matches the result of fileName, and captures the command.
 var logName = regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-\d+-([a-z-]+)\.jsonl$`)
 
-// prune removes all but the newest logs of a command. It leaves other files alone.
+// prune removes all but the newest Keep logs of a command. It leaves other files alone.
 func prune(dir, command string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -97,6 +97,7 @@ func Open(h Header, o Options) (*Log, error) {
 	return l, nil
 }
 
+// begin writes the header line, with secrets redacted from its arguments and flags.
 func (l *Log) begin(h Header) {
 	for _, list := range [][]string{h.Args, h.Flags} {
 		for i := range list {
@@ -161,6 +162,7 @@ func (l *Log) write(line []byte) {
 	}
 }
 
+// try writes a line under the lock. If that fails it closes the file, so that the error is returned only once.
 func (l *Log) try(line []byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,7 +8,8 @@ import (
 	"github.com/droverctl/drover/provision/status"
 )
 
-// BGP shows both ends of each session with a BIG-IP, and counts the sessions between hosts.
+// BGP prints the result of `drover bgp status`. It shows each BGP session between a host and a BIG-IP as both ends
+// report it, and counts the sessions between hosts.
 func (v View) BGP(s status.BGPStatus, f Format) error {
 	if f == JSON {
 		return v.json(s)
@@ -32,7 +33,7 @@ func (v View) BGP(s status.BGPStatus, f Format) error {
 		b.WriteString("\n")
 	}
 	meshLines(&b, s.Mesh)
-	if len(s.Others) > 0 {
+	if len(s.Others) > 0 { // sessions with peers that are not in the inventory
 		rows := []string{"\nsessions with others, not judged:"}
 		for _, o := range s.Others {
 			rows = append(rows, fmt.Sprintf("  %s\t%s\t%s", o.Host, o.Peer, oneEnd(&o.BGPEnd, "since")))
@@ -42,6 +43,8 @@ func (v View) BGP(s status.BGPStatus, f Format) error {
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
+// meshLines counts the established sessions between hosts; each session counts once at each end. It then lists the
+// hosts that have a session down, or that could not be read (Why has the reason).
 func meshLines(b *strings.Builder, mesh []status.MeshStatus) {
 	up, want := 0, 0
 	var bad []string
@@ -60,7 +63,9 @@ func meshLines(b *strings.Builder, mesh []status.MeshStatus) {
 	}
 }
 
-// bigIPSummary is a BIG-IP in one line.
+// bigIPSummary describes the sessions of a BIG-IP in one line. Verified means that drover read the BIG-IP's own
+// state. Otherwise only the hosts' side is known, and Why has the reason. Findings are the problems that were
+// found.
 func bigIPSummary(f5 status.BigIPStatus) string {
 	up := 0
 	for _, s := range f5.Sessions {
@@ -80,6 +85,7 @@ func bigIPSummary(f5 status.BigIPStatus) string {
 	return text + " at the hosts' end; its own is unverified: " + brief(f5.Why)
 }
 
+// hostEnd formats a session as the host reports it. AtHost is nil if the host could not be read.
 func hostEnd(s status.BGPSession) string {
 	if s.AtHost == nil {
 		return "not known: " + brief(s.Why)
@@ -87,6 +93,7 @@ func hostEnd(s status.BGPSession) string {
 	return oneEnd(s.AtHost, "since")
 }
 
+// bigIPEnd formats a session as the BIG-IP reports it.
 func bigIPEnd(f5 status.BigIPStatus, s status.BGPSession) string {
 	if !f5.Verified || s.AtBigIP == nil {
 		return "unverified"

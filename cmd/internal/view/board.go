@@ -13,19 +13,20 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// board is the state of the live progress display: a row per host, and the total progress.
+// board is the state of the live progress display on a terminal: a row per host, and the total progress. It follows
+// either the changes of a plan, or one activity per host, such as reading the host's state.
 type board struct {
 	start    time.Time
 	hosts    []*row // in the order of the plan, or of their first events
 	byName   map[string]*row
 	verb     string // per-host activity, as in "3 of 5 hosts looked at"; "" when showing a plan's changes
-	stopping bool
+	stopping bool   // the run is being stopped, and starts no more changes
 }
 
-// row is one host.
+// row is the progress of one host.
 type row struct {
 	name                         string
-	total, done, failed, skipped int
+	total, done, failed, skipped int    // numbers of changes
 	at                           []step // running changes, oldest first
 	trouble                      string // what failed first, and why
 	ended                        bool   // the activity on the whole host has ended
@@ -35,7 +36,7 @@ type row struct {
 type step struct {
 	id      plan.ID
 	since   time.Time
-	waiting string
+	waiting string // what the change is waiting for, if anything
 }
 
 // changesBoard returns a board for the changes of a plan.
@@ -47,7 +48,7 @@ func changesBoard(start time.Time, pending []plan.Change) *board {
 	return b
 }
 
-// hostsBoard returns a board for one activity per host, such as the probe.
+// hostsBoard returns a board for one activity per host, such as reading the host's state.
 func hostsBoard(start time.Time, verb string, hosts []string) *board {
 	b := &board{start: start, byName: map[string]*row{}, verb: verb}
 	for _, name := range hosts {
@@ -56,6 +57,7 @@ func hostsBoard(start time.Time, verb string, hosts []string) *board {
 	return b
 }
 
+// row returns the row of a host, and adds it if there is none.
 func (b *board) row(name string) *row {
 	r := b.byName[name]
 	if r == nil {
@@ -66,11 +68,12 @@ func (b *board) row(name string) *row {
 	return r
 }
 
+// event updates the board with an event of the run.
 func (b *board) event(e report.Event) {
 	if e.Kind == report.Stopping {
 		b.stopping = true
 	}
-	if e.On() == "" {
+	if e.On() == "" { // the event concerns no host
 		return
 	}
 	r := b.row(e.On())
@@ -90,10 +93,10 @@ func (b *board) event(e report.Event) {
 	case report.Failed:
 		r.failed++
 		r.trouble = cmp.Or(r.trouble, "FAILED: "+e.ID.What())
-	case report.Cut:
+	case report.Cut: // interrupted when the run was stopped
 		r.failed++
 		r.trouble = cmp.Or(r.trouble, "CUT OFF: "+e.ID.What())
-	case report.Skipped, report.Left:
+	case report.Skipped, report.Left: // not started: a dependency failed, the run stopped, or it was deferred
 		r.skipped++
 	case report.HostDone:
 		r.ended = true
@@ -226,11 +229,12 @@ func (b *board) others(shown int) string {
 	return text + fmt.Sprintf(", %d done, %d failed, %d waiting", done, failed, idle)
 }
 
+// over reports whether all work on the host has ended, successfully or not.
 func (r *row) over() bool { return r.ended || r.total > 0 && r.done+r.failed+r.skipped >= r.total }
 
 // text returns the progress of a host, and its color.
 func (r *row) text(now time.Time) (text, paint string) {
-	if r.total == 0 && len(r.at) > 0 {
+	if r.total == 0 && len(r.at) > 0 { // an activity instead of changes: show only its duration
 		return seconds(now.Sub(r.at[0].since)), ""
 	}
 	count := fmt.Sprintf("%*d/%d  ", len(fmt.Sprint(r.total)), r.done, r.total)

@@ -8,18 +8,20 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
+// capacityReportJSON is the output of `drover capacity -o json`. A waiver is an entry of the inventory that accepts
+// the result of a check.
 type capacityReportJSON struct {
 	SchemaVersion int                       `json:"schema_version"`
 	Cluster       string                    `json:"cluster"`
-	Tier          int                       `json:"tier"`
+	Tier          int                       `json:"tier"`  // depth of the checks; see tiers
 	Worst         readiness.CapacityStatus  `json:"worst"` // worst status of the checks that are not waived
 	Summary       readiness.CapacitySummary `json:"summary"`
 	Checks        []capacityJSON            `json:"checks"`
-	Problems      []problem                 `json:"problems"` // problems with waivers
-	Warnings      []string                  `json:"warnings"`
-	Away          map[string]string         `json:"away"` // unreachable hosts, with the reason
-	Supposed      []string                  `json:"supposed"`
-	Growth        *readiness.CapacityGrowth `json:"growth,omitempty"`
+	Problems      []problem                 `json:"problems"`         // mistakes in the waivers
+	Warnings      []string                  `json:"warnings"`         // other data that is missing
+	Away          map[string]string         `json:"away"`             // unreachable hosts, with the reason
+	Supposed      []string                  `json:"supposed"`         // what-if assumptions, such as added nodes
+	Growth        *readiness.CapacityGrowth `json:"growth,omitempty"` // how many more nodes can be added
 }
 
 // Capacity prints a capacity report, which compares the cluster's resources with its requirements.
@@ -51,6 +53,9 @@ func (v View) Capacity(r readiness.CapacityReport, f Format) error {
 	return v.Line(b.String())
 }
 
+// summaryRows returns the table of addresses, BGP sessions and resources. "declared" is what the inventory's
+// workload blocks request, "running" what the cluster's pods request, and "room" what is allocatable. The last two
+// are omitted if they are unknown.
 func summaryRows(s readiness.CapacitySummary) []string {
 	a := s.Addresses
 	rows := []string{
@@ -81,10 +86,12 @@ func summaryRows(s readiness.CapacitySummary) []string {
 	return rows
 }
 
+// cores formats millicores as cores, without trailing zeros.
 func cores(m inventory.MilliCPU) string {
 	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%.2f", float64(m)/1000), "0"), ".")
 }
 
+// domainRows returns the table of hosts and allocatable resources per failure domain.
 func domainRows(s readiness.CapacitySummary) []string {
 	rows := []string{"FAILURE DOMAIN\tMASTERS\tNODES\tCPU\tMEMORY"}
 	for _, d := range s.Domains {
@@ -122,6 +129,7 @@ func checksText(checks []readiness.CapacityCheck) string {
 // capacityTitle is the heading of capacity problems in the output of other commands.
 const capacityTitle = "\ncapacity (`drover capacity` shows all checks)\n"
 
+// capacityChecksJSON adds to each check its position in the inventory, as text.
 func capacityChecksJSON(checks []readiness.CapacityCheck) []capacityJSON {
 	out := []capacityJSON{}
 	for _, check := range checks {
@@ -135,7 +143,7 @@ type checksJSON struct {
 	Checks        []readiness.CapacityRule `json:"checks"`
 }
 
-// CapacityChecks shows the reference of capacity's checks.
+// CapacityChecks prints the documentation of the capacity checks, by tier.
 func (v View) CapacityChecks(rules []readiness.CapacityRule, f Format) error {
 	if f == JSON {
 		return v.json(checksJSON{1, rules})
@@ -155,9 +163,11 @@ func (v View) CapacityChecks(rules []readiness.CapacityRule, f Format) error {
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
-// tiers describes the input of each tier of the capacity checks.
+// tiers describes the input of each tier of the capacity checks. A tier is a level of depth: 0 needs only the
+// inventory, 1 adds facts of the hosts and the pods' requests, and 2 adds measurements.
 var tiers = []string{"the inventory alone", "what the hosts are, and what the cluster's pods ask for", "measurements on the hosts"}
 
+// capacityCounts counts the checks by status, as in "12 PASS, 1 WARN, 0 FAIL".
 func capacityCounts(checks []readiness.CapacityCheck) string {
 	counts, waived := map[readiness.CapacityStatus]int{}, 0
 	for _, c := range checks {

@@ -7,6 +7,8 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
+// This file prepares the usage bars of the HTML report of `drover capacity`, and its section on failure domains.
+
 // bar is a usage bar of the HTML capacity report, with its caption. Has (capacity), Taken (usage) and Over
 // (usage above capacity) are SVG widths in percent; an empty one is not drawn.
 type bar struct{ Name, Text, Has, Taken, Over string }
@@ -15,8 +17,9 @@ type bar struct{ Name, Text, Has, Taken, Over string }
 // it, and the value that corresponds to the full width (scale).
 type amounts struct{ has, taken, scale int64 }
 
+// newBar converts amounts to widths. It enlarges the scale if the capacity or the usage would not fit.
 func newBar(name, text string, a amounts) bar {
-	a.has = max(a.has, 0) // reservations may exceed the capacity
+	a.has = max(a.has, 0) // the capacity is negative if reservations exceed the hosts' resources
 	a.scale = max(a.scale, a.has, a.taken, 1)
 	length := func(n int64) string {
 		if n <= 0 {
@@ -52,7 +55,8 @@ func percent(n, all int64) string {
 	return fmt.Sprintf("%.0f\u00a0%%", 100*float64(n)/float64(max(all, 1)))
 }
 
-// limited returns the bar of a count against its limit, or nil if no limit is set.
+// limited returns the bar of a count n against its limit, or nil if no limit is set. verb completes the caption, as
+// in "3 of 10 are needed".
 func limited(name string, n, limit int64, verb string) *bar {
 	if limit == 0 {
 		return nil
@@ -61,7 +65,7 @@ func limited(name string, n, limit int64, verb string) *bar {
 	return &b
 }
 
-// amountBar returns a bar of the pods' resource requests.
+// amountBar returns a bar of the pods' resource requests n against the allocatable amount all. show formats both.
 func amountBar(name string, n, all int64, show func(int64) string) *bar {
 	b := newBar(name, fmt.Sprintf("%s of %s (%s)", show(n), show(all), share(n, all)), amounts{has: all, taken: n})
 	return &b
@@ -69,7 +73,7 @@ func amountBar(name string, n, all int64, show func(int64) string) *bar {
 
 // domainSection is the section of the report that has one row per failure domain.
 type domainSection struct {
-	Lost, Legend string
+	Lost, Legend string // sentences: how many domains may be lost, and how to read the bars
 	Rows         []domainRow
 }
 
@@ -79,13 +83,15 @@ type domainRow struct {
 	Bars             []bar
 }
 
+// domainsOf returns the section on failure domains. A domain's Allocatable is what its hosts offer to pods, and
+// Running is what the pods on them request. Each is nil if it is unknown.
 func domainsOf(r readiness.CapacityReport) domainSection {
 	s := r.Summary
 	out := domainSection{Lost: fmt.Sprintf("%s may be lost.", count(s.Tolerate, "failure domain"))}
 	if s.Allocatable != nil {
 		out.Legend = "A bar is as long as what the domain's hosts have for pods, beside DaemonSets; the narrower bar inside is what pods there ask for, striped where that is more than there is."
 	}
-	var cpu, memory int64
+	var cpu, memory int64 // the largest amounts of any domain
 	for _, d := range s.Domains {
 		for _, room := range []*readiness.CapacityRoom{d.Allocatable, d.Running} {
 			if room != nil {
@@ -99,7 +105,7 @@ func domainsOf(r readiness.CapacityReport) domainSection {
 		case d.Allocatable != nil:
 			row.Hosts += fmt.Sprintf("; room on %s", count(d.Allocatable.Hosts, "host"))
 			row.Bars = domainBars(d, cpu, memory)
-		case r.Tier == 0:
+		case r.Tier == 0: // the report was made from the inventory alone
 			row.Why = "Its resources are unknown: tier 0 contacts no host."
 		default:
 			row.Why = "No host of it that takes ordinary pods has reported its resources."

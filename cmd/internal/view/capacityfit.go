@@ -10,7 +10,7 @@ import (
 // This file renders parts of the text report of `drover capacity`: the results of simulated pod scheduling, and
 // the limits on adding nodes.
 
-// supposedText lists the what-if assumptions of a report.
+// supposedText lists the what-if assumptions of a report, such as added nodes or a lost failure domain.
 func supposedText(supposed []string) string {
 	if len(supposed) == 0 {
 		return ""
@@ -18,7 +18,8 @@ func supposedText(supposed []string) string {
 	return "supposed: " + strings.Join(supposed, "\n          ") + "\n\n"
 }
 
-// fitText shows how many pods can be scheduled, and how many more of each declared workload could be.
+// fitText shows how many pods can be scheduled, and how many more of each declared workload could be. Declared
+// workloads are those in the inventory; running pods are those in the cluster. Each set is simulated on its own.
 func fitText(s readiness.CapacitySummary) string {
 	var b strings.Builder
 	if f := s.DeclaredFit; f != nil {
@@ -45,9 +46,11 @@ func fitText(s readiness.CapacitySummary) string {
 	return b.String()
 }
 
+// placedText describes one simulation: how many pods fit on all hosts, and how many still fit (Left) without the
+// failure domains whose loss is worst (Without).
 func placedText(f *readiness.CapacityFit) string {
 	text := fmt.Sprintf("%d of %s find a place", f.Placed, count(f.Pods, "pod"))
-	if !f.Exact && f.Placed < f.Pods {
+	if !f.Exact && f.Placed < f.Pods { // Placed is a lower bound: more may fit in some scheduling orders
 		text += " in any order"
 	}
 	if len(f.Without) > 0 {
@@ -56,17 +59,18 @@ func placedText(f *readiness.CapacityFit) string {
 			noun = "failure domains "
 		}
 		text += fmt.Sprintf("; %d without %s%s", f.Left, noun, strings.Join(f.Without, ", "))
-		if !f.Tried {
+		if !f.Tried { // not every combination of lost domains was simulated
 			text += " (of those that hold the most, the worst to lose)"
 		}
 	}
-	if f.Unseen > 0 {
+	if f.Unseen > 0 { // hosts whose resources are unknown; they got no pods
 		text += fmt.Sprintf("; %s not probed", count(f.Unseen, "host"))
 	}
 	return text
 }
 
-// growthText is how many nodes can be added, and what runs out first.
+// growthText returns a table of how many copies of the node g.Like can be added, with a row for each check that
+// sets a limit. g.First has the indexes of the limits that are reached first.
 func growthText(g *readiness.CapacityGrowth) string {
 	if g == nil {
 		return ""
@@ -83,9 +87,9 @@ func growthText(g *readiness.CapacityGrowth) string {
 			what += " " + l.Subject
 		}
 		switch {
-		case l.Never:
+		case l.Never: // not reached at any cluster size that was tried
 			nodes, then = "any", fmt.Sprintf("%s (threshold: %s)", l.Measured, l.Threshold)
-		case l.Over:
+		case l.Over: // already exceeded
 			nodes = "no more"
 		}
 		if first[i] {

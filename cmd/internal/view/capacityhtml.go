@@ -13,6 +13,9 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
+// This file renders the report of `drover capacity` as an HTML page. The report compares the cluster's resources
+// with its requirements. The inventory can waive a check, which means to accept its result.
+
 // capacityFiles holds the HTML templates of the page. Each file defines the template of the same name.
 //
 //go:embed capacitypage/*.html
@@ -27,18 +30,23 @@ type Made struct {
 // capacityPage is the data of the HTML template, with one field per section.
 type capacityPage struct {
 	Made
-	Cluster, TierText, Counts string
-	Tier                      int
-	Verdict                   capacityVerdict
-	Supposed                  []string
-	Unknown                   []note
-	Summary                   []fact
-	Fits, Headroom            []placedGroup
-	Domains                   domainSection
-	Growth                    growthSection
-	Checks                    []checkCard
+	Cluster, TierText, Counts string // the cluster's name; Tier in words; the checks counted by status
+	// Tier is the depth of the checks: 0 uses only the inventory, 1 adds facts of the hosts and the pods' requests,
+	// and 2 adds measurements.
+	Tier     int
+	Verdict  capacityVerdict
+	Supposed []string // what-if assumptions, such as added nodes
+	Unknown  []note   // data that the report lacks
+	Summary  []fact
+	// Fits is the simulated scheduling of pods on all hosts. Headroom is the same after the worst loss of failure
+	// domains that the cluster must tolerate.
+	Fits, Headroom []placedGroup
+	Domains        domainSection
+	Growth         growthSection // how many more nodes can be added
+	Checks         []checkCard
 }
 
+// capacityVerdict is the overall result: the worst status of the checks that are not waived, and a sentence on it.
 type capacityVerdict struct {
 	Status readiness.CapacityStatus
 	Text   string
@@ -53,9 +61,11 @@ type fact struct {
 	Bars       []bar
 }
 
-// checkCard is the result of a check, with all subjects that have the same result.
+// checkCard is the result of a check, with all subjects (hosts or BIG-IPs) that have the same result.
 type checkCard struct {
 	readiness.CapacityCheck
+	// On lists the subjects. At is the position of the checked setting in the inventory; it is empty if there are
+	// several subjects.
 	On, At string
 }
 
@@ -84,6 +94,7 @@ func (v View) capacityPage(r readiness.CapacityReport, made Made) capacityPage {
 	}
 }
 
+// tiersText describes the data that the checks up to a tier use.
 func tiersText(tier int) string {
 	if tier == 0 {
 		return tiers[0]
@@ -91,6 +102,7 @@ func tiersText(tier int) string {
 	return "the inventory, " + strings.Join(tiers[1:tier+1], ", and ")
 }
 
+// cleanAll removes secrets and control characters from each text.
 func (v View) cleanAll(texts []string) []string {
 	var out []string
 	for _, text := range texts {
@@ -125,7 +137,7 @@ func judgement(r readiness.CapacityReport) capacityVerdict {
 	if len(r.Supposed) > 0 { // mention the assumptions, because the result may be quoted on its own
 		out.Text = "Supposed: " + strings.ToLower(out.Text[:1]) + out.Text[1:]
 	}
-	if n := len(r.Away); n > 0 {
+	if n := len(r.Away); n > 0 { // unreachable hosts
 		out.Text += fmt.Sprintf(" The report is incomplete: %s could not be asked.", count(n, "host"))
 	} else if len(r.Warnings) > 0 {
 		out.Text += " The report is incomplete."
@@ -133,7 +145,8 @@ func judgement(r readiness.CapacityReport) capacityVerdict {
 	return out
 }
 
-// unknown lists the data that the report lacks, and problems with waivers.
+// unknown lists what the report lacks: unreachable hosts (Away) and other missing data (Warnings). It also lists
+// mistakes in the inventory's waivers (Notes).
 func (v View) unknown(r readiness.CapacityReport) []note {
 	var notes []note
 	for _, name := range slices.Sorted(maps.Keys(r.Away)) {
@@ -152,7 +165,8 @@ func (v View) unknown(r readiness.CapacityReport) []note {
 	return notes
 }
 
-// facts returns the rows of the summary section.
+// facts returns the rows of the summary section. Declared workloads are those in the inventory; "what runs" are the
+// pods in the cluster.
 func facts(s readiness.CapacitySummary) []fact {
 	a := s.Addresses
 	all := []fact{
@@ -249,6 +263,7 @@ func (v View) checkCards(checks []readiness.CapacityCheck) []checkCard {
 		}
 		cards[i].On, cards[i].At = cards[i].On+", "+v.clean(c.Subject), ""
 	}
+	// Within each status, waived checks come last.
 	order := func(c checkCard) int {
 		rank := slices.Index([]readiness.CapacityStatus{readiness.CapacityFail, readiness.CapacityWarn, readiness.CapacityPass}, c.Status) * 2
 		if c.Waived != nil {
@@ -260,6 +275,7 @@ func (v View) checkCards(checks []readiness.CapacityCheck) []checkCard {
 	return cards
 }
 
+// checkCard returns the card of one check, with secrets and control characters removed from its texts.
 func (v View) checkCard(c readiness.CapacityCheck) checkCard {
 	card := checkCard{CapacityCheck: c, On: v.clean(c.Subject), At: place(c.At)}
 	for _, text := range []*string{&card.Measured, &card.Threshold, &card.Formula, &card.Source, &card.Fix} {

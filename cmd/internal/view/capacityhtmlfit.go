@@ -14,21 +14,21 @@ import (
 // This file prepares template data for the HTML report of `drover capacity`: the results of simulated pod
 // scheduling, and the limits on adding nodes.
 
-// placedGroup is the result of simulating the scheduling of a set of pods. Why is set if there is no
-// result.
+// placedGroup is the result of simulating the scheduling of a set of pods. If there is no result, Why gives the
+// reason.
 type placedGroup struct {
 	Name, Text, Why string
 	Bars            []bar
 	Rows            []workloadRow
 }
 
-// workloadRow is how much room there is for one workload.
+// workloadRow shows how many pods of one workload fit.
 type workloadRow struct {
 	Name, Why string
 	Bar       bar
 }
 
-// kindsOf returns the simulated sets of pods: the declared workloads and the running pods.
+// kindsOf returns the simulated sets of pods: the workloads that the inventory declares, and the running pods.
 func kindsOf(s readiness.CapacitySummary) []kindOfPods {
 	var kinds []kindOfPods
 	if s.DeclaredFit != nil {
@@ -44,6 +44,7 @@ func kindsOf(s readiness.CapacitySummary) []kindOfPods {
 	return kinds
 }
 
+// kindOfPods is a set of pods, with the result of its simulation (fit) and the sum of its requests (asks).
 type kindOfPods struct {
 	name string
 	fit  *readiness.CapacityFit
@@ -54,7 +55,7 @@ type kindOfPods struct {
 func unplaced(r readiness.CapacityReport) string {
 	s := r.Summary
 	switch {
-	case r.Tier == 0:
+	case r.Tier == 0: // the report was made from the inventory alone
 		return "Not checked: tier 0 contacts no host."
 	case s.DeclaredFit == nil && s.Pods > 0:
 		return "For the declared workloads it is not known: no host that takes ordinary pods has reported its resources."
@@ -73,11 +74,11 @@ func (v View) fits(r readiness.CapacityReport) []placedGroup {
 	for _, k := range kindsOf(r.Summary) {
 		f := k.fit
 		g := placedGroup{Name: k.name, Text: fmt.Sprintf("%d of %s find a place", f.Placed, count(f.Pods, "pod"))}
-		if !f.Exact && f.Placed < f.Pods {
+		if !f.Exact && f.Placed < f.Pods { // Placed is a lower bound
 			g.Text += " in whatever order they come; in some, more may"
 		}
 		g.Text += "."
-		if f.Unseen > 0 {
+		if f.Unseen > 0 { // hosts whose resources are unknown
 			g.Text += fmt.Sprintf(" Nothing was placed on %s of which nothing is known.", count(f.Unseen, "host"))
 		}
 		for _, w := range f.Workloads {
@@ -98,7 +99,9 @@ func roomFor(w readiness.CapacityWorkloadFit) bar {
 	return newBar("Pods", text, amounts{has: int64(has), taken: int64(w.Pods)})
 }
 
-// headroom returns the scheduling results after the worst tolerated loss of failure domains.
+// headroom returns the scheduling results after the worst tolerated loss of failure domains. Without names the lost
+// domains, and Left counts the pods that still fit. Tolerate is how many domains the inventory allows to fail at
+// once.
 func (v View) headroom(r readiness.CapacityReport) []placedGroup {
 	var groups []placedGroup
 	if why := unplaced(r); why != "" {
@@ -128,6 +131,8 @@ func (v View) headroom(r readiness.CapacityReport) []placedGroup {
 	return groups
 }
 
+// lossText says which failure domains are the worst to lose, and whether all pods still fit without them. Tried
+// means that every tolerated combination of lost domains was simulated.
 func lossText(f *readiness.CapacityFit) string {
 	noun := "failure domain "
 	if len(f.Without) > 1 {
@@ -175,9 +180,10 @@ type growthSection struct {
 type limitRow struct {
 	readiness.CapacityLimit
 	Many, With string
-	First      bool
+	First      bool // no other limit is reached earlier
 }
 
+// growth returns the section on adding nodes. g is nil for a cluster without kube-nodes.
 func (v View) growth(g *readiness.CapacityGrowth) growthSection {
 	if g == nil {
 		return growthSection{}
@@ -190,8 +196,10 @@ func (v View) growth(g *readiness.CapacityGrowth) growthSection {
 		}
 		switch {
 		case l.Never:
+			// The limit is not reached at any cluster size that was tried.
 			row.Many, row.With = "Any number", fmt.Sprintf("With %d more, the most that was tried", l.Nodes)
 		case l.Over:
+			// The limit is already exceeded.
 			row.Many, row.With = "No more", "It has run out already"
 		default:
 			row.Many, row.With = count(l.Nodes, "more node"), fmt.Sprintf("With %d more", l.Nodes+1)

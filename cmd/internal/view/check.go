@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// These limits keep the output of check on one screen: maxCheckLines lines before the summary, of which
-// maxCheckUnreachable name unreachable hosts, each with at most maxReasonLength runes.
+// These limits keep the output of `drover check` on one screen. At most maxCheckLines lines precede the summary. At
+// most maxCheckUnreachable unreachable hosts get a line of their own. A line is cut after maxReasonLength runes.
 const (
 	maxCheckLines       = 18
 	maxCheckUnreachable = 6
@@ -22,15 +22,17 @@ const (
 // Check shows how a cluster differs from its inventory and what could not be checked, the most important
 // first. For a cluster that matches, it only mentions a pending upgrade.
 func (v View) Check(r provision.CheckReport) error {
+	// Another drover run with the same inventory holds the lock, so differences may be its unfinished work.
 	if r.Run != nil && r.Same {
 		return v.Line(fmt.Sprintf("%s: not verified, as %s", r.Cluster, v.active(*r.Run)))
 	}
 	var lines []string
-	for _, why := range r.Unseen {
+	for _, why := range r.Unseen { // parts of the cluster that could not be observed
 		lines = append(lines, "not known: "+why)
 	}
 	lines = append(lines, unreachableLines(r.Away)...)
 	lines = append(lines, differing(r.Plan)...)
+	// Waiting has the lines about pending upgrades, which are always shown.
 	lines = listing.First(lines, maxCheckLines-len(r.Waiting))
 	if pending, all := len(r.Plan.Pending()), len(r.Plan.Changes); !r.InSync() {
 		last := fmt.Sprintf("%s: %d of %d resources differ from the inventory", r.Cluster, pending, all)
@@ -56,6 +58,7 @@ func (v View) active(e provision.LockEntry) string {
 	return v.inline(fmt.Sprintf("run %s is active: %s (pid %d) runs %q since %s", e.Run, e.Owner, e.PID, e.Reason, e.Since.UTC().Format("2006-01-02T15:04:05Z")))
 }
 
+// unreachableLines returns a line for each of the first unreachable hosts, and one line for all others.
 func unreachableLines(away map[string]error) (lines []string) {
 	names := slices.Sorted(maps.Keys(away))
 	for i, name := range names {
@@ -107,7 +110,8 @@ func differing(p plan.Plan) []string {
 	return lines
 }
 
-// rank orders differences by importance: services and conditions, deletions, updates, creations.
+// rank orders differences by importance, the most important first: existing systemd units, readiness conditions and
+// BGP; then other deletions; then other updates; then all creations.
 func rank(c plan.Change) int {
 	kind, _, _ := strings.Cut(c.ID.What(), ":")
 	switch {
@@ -121,6 +125,7 @@ func rank(c plan.Change) int {
 	return 3
 }
 
+// shortened cuts text after maxReasonLength runes.
 func shortened(text string) string {
 	if r := []rune(text); len(r) > maxReasonLength {
 		return string(r[:maxReasonLength]) + "…"

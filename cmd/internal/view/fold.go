@@ -11,21 +11,21 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// fold groups the progress lines of a long run when there is no live display: the same resource on several
-// hosts, or many small resources of one kind, share a line. Restarts, deletions, failures and waits always
-// get their own lines.
+// fold groups the progress lines of a long run when there is no live display: the same resource on several hosts,
+// or many small resources of one kind, share a line. A resource is something that drover manages, such as a file or
+// a systemd unit. Restarts, deletions, failures and waits always get their own lines.
 type fold struct {
-	of map[plan.ID]*batch
+	of map[plan.ID]*batch // the batch of each change that is in one
 }
 
 // batch is a group of changes that share one progress line, which is printed when the last change ends.
 type batch struct {
-	name   string // what they have in common
+	name   string // what the changes have in common: "KIND:NAME" of a resource, or a kind
 	action plan.Action
-	one    bool // one resource on several hosts, as opposed to a whole kind
-	all    int
-	left   int // changes that have not ended
-	done   int
+	one    bool             // one resource on several hosts, as opposed to a whole kind
+	all    int              // number of changes
+	left   int              // changes that have not ended
+	done   int              // changes that succeeded
 	hosts  map[string]bool  // hosts with a finished change
 	took   time.Duration    // duration of the slowest change
 	open   map[plan.ID]bool // running changes
@@ -43,6 +43,7 @@ func (b *batch) begins(id plan.ID, long func()) {
 	}
 }
 
+// openHosts returns the hosts on which changes of the batch are running.
 func (b *batch) openHosts() []string {
 	hosts := map[string]bool{}
 	for id := range b.open {
@@ -51,7 +52,7 @@ func (b *batch) openHosts() []string {
 	return slices.Sorted(maps.Keys(hosts))
 }
 
-// foldOf assigns the changes of a plan to batches.
+// foldOf assigns the changes of a plan to batches. A short plan gets no batches.
 func foldOf(pending []plan.Change) fold {
 	f := fold{of: map[plan.ID]*batch{}}
 	if len(pending) <= fewChanges {
@@ -68,7 +69,7 @@ func foldOf(pending []plan.Change) fold {
 	batches := map[string]*batch{}
 	for _, c := range pending {
 		kind, _, _ := strings.Cut(c.ID.What(), ":")
-		if c.Condition || !quiet(c.Action, kind) {
+		if c.Condition || !quiet(c.Action, kind) { // a condition is only waited for
 			continue
 		}
 		name, one := c.ID.What(), true
@@ -84,7 +85,7 @@ func foldOf(pending []plan.Change) fold {
 		f.of[c.ID] = batches[key]
 	}
 	for id, b := range f.of {
-		if b.left == 1 {
+		if b.left == 1 { // a single change needs no batch
 			delete(f.of, id)
 		}
 	}
@@ -101,7 +102,8 @@ func quiet(a plan.Action, kind string) bool {
 	return a == plan.Create
 }
 
-// small reports whether resources of a kind are numerous and not worth a line each.
+// small reports whether resources of a kind are numerous and not worth a line each. An "object" is a Kubernetes
+// object.
 func small(kind string) bool {
 	switch kind {
 	case "file", "dir", "certificate", "sysctl", "object", "node", "block", "fact":
@@ -147,13 +149,14 @@ func (f fold) rest() []string {
 	for _, b := range f.of {
 		if b.left > 0 && b.done > 0 {
 			lines = append(lines, b.text())
-			b.done = 0
+			b.done = 0 // the map has a batch once per change; list it only once
 		}
 	}
 	slices.Sort(lines)
 	return lines
 }
 
+// text returns the progress line of a batch, or "" if none of its changes succeeded.
 func (b *batch) text() string {
 	if b.done == 0 {
 		return ""
@@ -162,7 +165,7 @@ func (b *batch) text() string {
 	switch {
 	case len(b.hosts) > 1:
 		where = " on " + count(len(b.hosts), "host")
-	case !b.hosts[plan.ClusterHost]:
+	case !b.hosts[plan.ClusterHost]: // ClusterHost stands for resources that are not on a host
 		for name := range b.hosts {
 			where = " on " + name
 		}

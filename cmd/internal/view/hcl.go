@@ -12,6 +12,9 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
+// This file writes the HCL output of `drover inventory show`. Each method of writer that is named after a block of
+// the inventory writes that block.
+
 // inventoryHCL writes a cluster as an inventory that loads to the same cluster, except for secrets.
 func inventoryHCL(c *inventory.Cluster) []byte {
 	f := hclwrite.NewEmptyFile()
@@ -61,7 +64,8 @@ func (w writer) cluster(c *inventory.Cluster) {
 	api.set("port", c.API.Port)
 }
 
-// ssh writes the settings of s that differ from the defaults in all.
+// ssh writes an ssh block with the settings of s that differ from the cluster-wide settings, all. It writes no
+// block if none differ.
 func (w writer) ssh(s, all inventory.SSH) {
 	empty := true
 	set := func(name string, value, other any) {
@@ -145,7 +149,7 @@ func (w writer) kubelet(k inventory.Kubelet) {
 func (w writer) capacity(c *inventory.Cluster) {
 	b := w.block("capacity")
 	b.set("profile", c.Capacity.Profile)
-	b.body.SetAttributeValue("tolerate", cty.NumberIntVal(int64(c.Capacity.Tolerate)))
+	b.body.SetAttributeValue("tolerate", cty.NumberIntVal(int64(c.Capacity.Tolerate))) // set would omit 0
 	b.set("reservation", c.Capacity.Reservation)
 	for _, load := range c.Capacity.Workloads {
 		inner := b.block("workload", load.Name)
@@ -177,6 +181,7 @@ func (w writer) figure(name string, n *float64) {
 	}
 }
 
+// preflight writes the preflight, packages and puppet blocks.
 func (w writer) preflight(c *inventory.Cluster) {
 	if len(c.Preflight.Waivers) > 0 {
 		w.block("preflight").waivers(c.Preflight.Waivers)
@@ -208,7 +213,7 @@ func (w writer) puppetdb(p inventory.PuppetDB) {
 	b.set("ignore", p.Ignore)
 }
 
-// memory is a quantity in its largest whole unit.
+// memory formats a quantity in its largest whole unit, such as "512Mi".
 func memory(b inventory.Bytes) string {
 	for _, u := range []struct {
 		name string
@@ -237,7 +242,7 @@ func (w writer) bigip(f5 inventory.BigIP, c *inventory.Cluster) {
 	b.ssh(f5.SSH, c.SSH)
 }
 
-// duration is a span of time in its largest whole unit; empty when it is none.
+// duration formats a duration in its largest whole unit. It returns "" for 0.
 func duration(s inventory.Seconds) string {
 	switch {
 	case s == 0:
@@ -260,11 +265,12 @@ func (w writer) host(h inventory.Host, c *inventory.Cluster) {
 	for _, t := range h.Taints {
 		taints = append(taints, t.String())
 	}
+	// Write a master's taints even if it has none: without the attribute, it would get the default taint.
 	if len(taints) > 0 || h.Role == inventory.RoleMaster {
 		b.set("taints", taints)
 	}
 	b.ssh(h.SSH, c.SSH)
-	if h.Kubelet.Where.Block != c.Kubelet.Where.Block {
+	if h.Kubelet.Where.Block != c.Kubelet.Where.Block { // the host has a kubelet block of its own
 		b.kubelet(h.Kubelet)
 	}
 }
@@ -316,6 +322,7 @@ func toCTY(value any) cty.Value {
 	panic(fmt.Sprintf("view: no HCL for %T", value)) // a new field type needs a case above
 }
 
+// texts converts a list of strings. A nil list becomes null, but an empty list stays a list.
 func texts(list []string) cty.Value {
 	if list == nil {
 		return cty.NullVal(cty.DynamicPseudoType)
@@ -327,6 +334,7 @@ func texts(list []string) cty.Value {
 	return cty.TupleVal(values)
 }
 
+// object converts a map. An empty map becomes null.
 func object(m map[string]any) cty.Value {
 	if len(m) == 0 {
 		return cty.NullVal(cty.DynamicPseudoType)

@@ -2,8 +2,9 @@ package view
 
 import "strings"
 
-// withInventoryFlags adds this invocation's inventory flags to the drover commands that a text suggests, so that a
-// copied command works on the same cluster.
+// withInventoryFlags adds this invocation's inventory flags (v.Repeat, such as "-i prod1") to the drover commands
+// that a text suggests, so that a copied command works on the same cluster. It skips help commands, and commands
+// that already have -i.
 func (v View) withInventoryFlags(text string) string {
 	const begin = "`drover "
 	if v.Repeat == "" || !strings.Contains(text, begin) {

@@ -10,7 +10,7 @@ type inventoryJSON struct {
 	Cluster       *inventory.Cluster `json:"cluster"`
 }
 
-// Inventory shows the resolved inventory, as HCL or JSON.
+// Inventory prints the inventory with variables resolved and defaults filled in, as HCL or JSON.
 func (v View) Inventory(c *inventory.Cluster, f Format) error {
 	if f != JSON {
 		_, err := v.Out.Write(inventoryHCL(c))
@@ -24,6 +24,7 @@ func (v View) Inventory(c *inventory.Cluster, f Format) error {
 	return v.json(inventoryJSON{1, &shown})
 }
 
+// list replaces a nil slice with an empty one, which JSON encodes as [] instead of null.
 func list[T any](l []T) []T {
 	if l == nil {
 		return []T{}

@@ -21,24 +21,27 @@ type lockJSON struct {
 	Masters       []lockMasterJSON `json:"masters"`
 }
 
+// lockClaimJSON is the claim of one run.
 type lockClaimJSON struct {
-	Run         string    `json:"run"`
+	Run         string    `json:"run"` // the run's ID
 	Epoch       uint64    `json:"epoch"`
-	Owner       string    `json:"owner"`
+	Owner       string    `json:"owner"` // user@host
 	PID         int       `json:"pid"`
-	Reason      string    `json:"reason"`
+	Reason      string    `json:"reason"` // the run's command
 	Since       time.Time `json:"since"`
 	AgeSeconds  int       `json:"age_s"`
 	LeftSeconds int       `json:"lease_left_s"`
 }
 
+// lockMasterJSON is the latest claim on one master.
 type lockMasterJSON struct {
 	Name     string         `json:"name"`
-	Away     string         `json:"away,omitempty"`
-	Released bool           `json:"released,omitempty"`
+	Away     string         `json:"away,omitempty"`     // why the master could not be read
+	Released bool           `json:"released,omitempty"` // the run has released its claim
 	Claim    *lockClaimJSON `json:"claim,omitempty"`
 }
 
+// claimJSON converts a claim. It returns nil if there is none.
 func claimJSON(e provision.LockEntry) *lockClaimJSON {
 	if e.Run == "" {
 		return nil
@@ -46,7 +49,8 @@ func claimJSON(e provision.LockEntry) *lockClaimJSON {
 	return &lockClaimJSON{e.Run, e.Epoch, e.Owner, e.PID, e.Reason, e.Since, int(e.Age.Seconds()), int(e.Left.Seconds())}
 }
 
-// Lock shows the holder of the cluster lock, and the claim on each master.
+// Lock shows the holder of the cluster lock, and the claim on each master. s.Entry is the holder's claim or, if the
+// lock is not held, the claim with the highest epoch.
 func (v View) Lock(s provision.LockState, f Format) error {
 	names := slices.Sorted(maps.Keys(s.Masters))
 	if f == JSON {
@@ -88,6 +92,7 @@ func (v View) Lock(s provision.LockState, f Format) error {
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
+// claimWords describes the claim on one master.
 func claimWords(e provision.LockEntry) string {
 	switch {
 	case e.Run == "":
@@ -123,6 +128,7 @@ func (v View) History(runs []provision.Run, running string, f Format) error {
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
+// runWords describes how a run ended, with its changes counted by result.
 func runWords(r provision.Run, running string) string {
 	if r.Ended.IsZero() {
 		if r.Run == running {

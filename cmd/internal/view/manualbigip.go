@@ -8,6 +8,10 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file renders the messages about BIG-IPs with manage = "manual". drover does not log in to those: an operator
+// pastes the BGP commands. A plan.ByHand describes one such BIG-IP as the hosts see it. Up lists the hosts that
+// have a BGP session with it, Missing those that do not, and Enter the commands that add the missing sessions.
+
 // byHand returns the commands to enter on each manually configured BIG-IP, to be shown below a plan. They
 // are not indented, so that they can be pasted.
 func byHand(all []plan.ByHand) string {
@@ -39,7 +43,8 @@ func lacking(one plan.ByHand) string {
 	return fmt.Sprintf("%d of %s %s no session with it: %s", len(one.Missing), count(hosts, "host"), verb, listed(one.Missing))
 }
 
-// enter returns the instructions that precede the commands.
+// enter returns the instructions that precede the commands. If no host has a session, the commands are the complete
+// BGP configuration. Otherwise they only add the missing neighbors.
 func enter(one plan.ByHand) string {
 	if len(one.Up) == 0 {
 		return "This is all of its side. If BGP runs there already, leave out the router-id: a new one ends all sessions.\nLeave out the neighbor line with prefix-list where hosts announce more than the cluster's own networks."

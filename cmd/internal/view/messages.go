@@ -40,8 +40,8 @@ func (f *LogFormat) Set(s string) error {
 // Type returns the placeholder for the flag's value in help texts.
 func (f *LogFormat) Type() string { return "format" }
 
-// emit logs an event and prints it, as JSON or as the given text. Write errors are ignored, because they
-// could only be reported on the same stream.
+// emit writes an event to the run's log (v.Keep) and prints it on standard error, as JSON or as the given text.
+// Write errors are ignored, because they could only be reported on the same stream.
 func (v View) emit(e report.Event, text string) {
 	if e.Time.IsZero() {
 		e.Time = time.Now()
@@ -56,7 +56,8 @@ func (v View) emit(e report.Event, text string) {
 	fmt.Fprint(v.Err, text)
 }
 
-// clean removes secrets and terminal control sequences. Text from hosts is untrusted.
+// clean removes secrets and terminal control sequences, because text from hosts is untrusted. It also adds the
+// inventory flags to the drover commands that the text suggests.
 func (v View) clean(text string) string {
 	if text = v.withInventoryFlags(text); v.Clean != nil {
 		text = v.Clean(text)
@@ -86,7 +87,7 @@ func (v View) Note(text string) {
 	v.emit(report.Event{Kind: report.Note, Text: text}, text+"\n")
 }
 
-// Ask asks the operator for a line.
+// Ask prints a prompt. The caller reads the answer.
 func (v View) Ask(text string) {
 	v.emit(report.Event{Kind: report.Question, Text: text}, "\n"+text+": ")
 }
@@ -104,7 +105,8 @@ func (v View) Error(err error, quiet bool) {
 	}
 }
 
-// joinedErrors prints the errors that are joined with problems, such as why a host was unreachable.
+// joinedErrors prints the other errors that errors.Join combined with diag.Problems, such as why a host was
+// unreachable. The caller prints the problems themselves.
 func (v View) joinedErrors(err error) {
 	joined, ok := err.(interface{ Unwrap() []error })
 	if _, alone := err.(diag.Problems); alone || !ok {

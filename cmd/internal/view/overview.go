@@ -20,6 +20,7 @@ func (v View) Overview(p plan.Plan, full string) error {
 	for _, c := range pending {
 		hosts[c.ID.Host()] = true
 	}
+	// A short plan needs no grouping, and with many hosts Plan does its own.
 	if len(pending) <= fewChanges || len(hosts) > maxUngroupedHosts {
 		return v.Plan(p, Text)
 	}
@@ -37,7 +38,7 @@ func (v View) Overview(p plan.Plan, full string) error {
 	return v.Line(text + "\n" + summary(pending, len(p.Changes)) + "\n" + unseen + "`" + full + "` shows each change." + byHand(p.ByHand))
 }
 
-// entry is a change without its host.
+// entry is a change without its host, so that equal changes on different hosts compare as equal.
 type entry struct {
 	action                      plan.Action
 	kind, name, reason, details string
@@ -84,6 +85,7 @@ func shared(changes []plan.Change) []*part {
 // minGroupedCreates is the number of new resources of one kind from which they share a line.
 const minGroupedCreates = 4
 
+// lines returns a line for each change. Many new resources of one kind share a line.
 func (p *part) lines() []string {
 	created := map[string][]string{}
 	for _, t := range p.entries {

@@ -14,7 +14,9 @@ var marks = map[plan.Action]string{
 	plan.Create: "+", plan.Update: "~", plan.Restart: "!", plan.Delete: "-", plan.Look: "?",
 }
 
-// Plan shows what is to be done, host by host.
+// Plan prints a plan, host by host. p.Changes has an entry for every resource, such as a file or a systemd unit;
+// the pending ones are those that need an action. Instructions for manually configured BIG-IPs (p.ByHand) come
+// last.
 func (v View) Plan(p plan.Plan, format Format) error {
 	if format == JSON {
 		text, err := p.Encode()
@@ -55,7 +57,8 @@ func removalsLast(pending []plan.Change, render func(*strings.Builder, []plan.Ch
 	return strings.TrimPrefix(b.String(), "\n")
 }
 
-// detailsText returns the lines to append to the line of a change.
+// detailsText returns the lines to append to the line of a change: the diff of a file, and what the change
+// disrupts.
 func detailsText(d *plan.Details) string {
 	const indent = "\n      "
 	if d == nil {
@@ -83,8 +86,9 @@ type hostGroup struct {
 	text  string
 }
 
-// groupHosts renders the changes of each host. With more than maxUngroupedHosts, hosts with equal changes are grouped,
-// ignoring the digests in reasons.
+// groupHosts renders the changes of each host. With more than maxUngroupedHosts, hosts with equal changes are
+// grouped, ignoring the digests in reasons. groups has the changes of each host, and hosts the names of all hosts
+// in the plan.
 func groupHosts(groups [][]plan.Change, hosts map[string]bool) []hostGroup {
 	var out []hostGroup
 	index := map[string]int{}
@@ -111,6 +115,7 @@ func groupHosts(groups [][]plan.Change, hosts map[string]bool) []hostGroup {
 func lines(changes []plan.Change, hosts map[string]bool, hideDigests bool) []string {
 	type like struct{ mark, kind, reason string }
 	var out []string
+	// For each shared line: its index in out, and the names that it lists.
 	at, same := map[like]int{}, map[like][]string{}
 	unseen := 0
 	for _, c := range changes {
@@ -128,7 +133,7 @@ func lines(changes []plan.Change, hosts map[string]bool, hideDigests bool) []str
 		}
 		l.reason += detailsText(c.Details)
 		n := len(out)
-		if hosts[name] && len(hosts) > maxUngroupedHosts {
+		if hosts[name] && len(hosts) > maxUngroupedHosts { // the resource is named after a host
 			if len(same[l]) > 0 {
 				n = at[l]
 			}
@@ -148,7 +153,8 @@ func lines(changes []plan.Change, hosts map[string]bool, hideDigests bool) []str
 	return out
 }
 
-// withoutDigests takes the digests out of a text.
+// withoutDigests replaces each SHA-256 digest with an ellipsis, so that texts that differ only in digests are
+// equal.
 func withoutDigests(text string) string {
 	parts := strings.Split(text, "sha256:")
 	for i, p := range parts[1:] {
@@ -157,7 +163,7 @@ func withoutDigests(text string) string {
 	return strings.Join(parts, "sha256:…")
 }
 
-// hostsOf are the hosts that a plan is about.
+// hostsOf returns the set of hosts that the changes concern.
 func hostsOf(changes []plan.Change) map[string]bool {
 	hosts := map[string]bool{}
 	for _, c := range changes {
@@ -182,6 +188,7 @@ func byHost(changes []plan.Change) [][]plan.Change {
 	return groups
 }
 
+// summary returns the line that counts the pending changes by action. all is the number of resources in the plan.
 func summary(pending []plan.Change, all int) string {
 	count := map[plan.Action]int{}
 	for _, c := range pending {
@@ -199,6 +206,7 @@ func summary(pending []plan.Change, all int) string {
 	return fmt.Sprintf("%s; %d of %d resources match the inventory.", strings.Join(words, ", "), all-len(pending), all)
 }
 
+// past returns the past participle of an action, for progress lines.
 func past(a plan.Action) string {
 	switch a {
 	case plan.Create:

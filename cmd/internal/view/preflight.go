@@ -11,6 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/readiness"
 )
 
+// factsJSON is the output of `drover facts -o json`.
 type factsJSON struct {
 	SchemaVersion int               `json:"schema_version"`
 	Cluster       string            `json:"cluster"`
@@ -40,6 +41,7 @@ func (v View) Facts(s readiness.Survey, f Format) error {
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
+// reasons converts the errors of unreachable hosts to strings, for JSON.
 func reasons(away map[string]error) map[string]string {
 	m := map[string]string{}
 	for name, err := range away {
@@ -64,10 +66,13 @@ func leastFree(h readiness.Facts) string {
 
 func gibibytes(n int64) string { return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30)) }
 
+// offset formats the offset d of a host's clock, with the uncertainty e of the measurement.
 func offset(d, e time.Duration) string {
 	return fmt.Sprintf("%+.3f ± %.3f s", d.Seconds(), e.Seconds())
 }
 
+// membership returns the DROVER column: "member" if the host belongs to a drover cluster, "begun" if drover has
+// written to the host but it is no member, and "-" otherwise.
 func membership(h readiness.Facts) string {
 	switch {
 	case h.Drover.Member:
@@ -78,13 +83,14 @@ func membership(h readiness.Facts) string {
 	return "-"
 }
 
+// preflightJSON is the output of `drover preflight -o json`.
 type preflightJSON struct {
 	SchemaVersion int               `json:"schema_version"`
 	Cluster       string            `json:"cluster"`
 	Hosts         []string          `json:"hosts"` // hosts that were checked
 	Away          map[string]string `json:"away"`
-	Findings      []finding         `json:"findings"`
-	Capacity      []capacityJSON    `json:"capacity"`
+	Findings      []finding         `json:"findings"` // problems of the hosts
+	Capacity      []capacityJSON    `json:"capacity"` // capacity checks that new hosts do not pass
 }
 
 // Preflight shows the problems that `drover preflight` found on the hosts, and a summary line.
@@ -109,6 +115,7 @@ func (v View) Preflight(s readiness.Survey, found diag.Problems, f Format) error
 	return v.Line(strings.TrimPrefix(text, "\n") + verdictOf(s, slices.Concat(found, judged)))
 }
 
+// verdictOf returns the summary line. A waived problem is one that the inventory accepts.
 func verdictOf(s readiness.Survey, found diag.Problems) string {
 	outcomes := map[string]int{}
 	for _, p := range found {

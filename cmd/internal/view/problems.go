@@ -10,6 +10,9 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
+// This file renders problems: mistakes in the inventory, and the findings of checks on hosts. The inventory can
+// waive (accept) a finding; Waived then has the reason. A problem stops a run if it is an error and not waived.
+
 // Problems shows problems with their positions in the inventory.
 func (v View) Problems(ps diag.Problems) {
 	for _, p := range ps {
@@ -37,8 +40,8 @@ func (v View) Found(check string, ps diag.Problems) {
 	}
 }
 
-// Foretold prints the problems of a previewed plan as warnings. It marks those that would make command, such as
-// "apply", refuse to run.
+// Foretold prints, as warnings, the problems that a check finds for `drover plan`. It marks those that would make
+// command, such as "apply", refuse to run.
 func (v View) Foretold(command, check string, ps diag.Problems) {
 	for _, p := range groupProblems(ps) {
 		text := p.line(check)
@@ -49,7 +52,8 @@ func (v View) Foretold(command, check string, ps diag.Problems) {
 	}
 }
 
-// problem logs a problem as an event. It is only printed if the log format is JSON.
+// problem writes a problem to the run's log as an event. The event is printed only if the log format is JSON; for
+// text, the callers print their own form.
 func (v View) problem(p diag.Problem, text string) {
 	kind := report.Warning
 	if p.Stops() {
@@ -128,7 +132,7 @@ func outcome(p diag.Problem) string {
 	return severity(p)
 }
 
-// severity returns FAIL for a problem that blocks changes, and WARN otherwise.
+// severity returns FAIL for an error and WARN for a warning, whether or not the problem is waived.
 func severity(p diag.Problem) string {
 	if p.Severity == diag.Warning {
 		return "WARN"

@@ -18,8 +18,8 @@ type Progress struct {
 	live  *live // nil for plain and JSON output
 
 	mu    sync.Mutex
-	fold  fold
-	waits waits
+	fold  fold  // the batches of plain output
+	waits waits // the waiting changes of plain output
 }
 
 // Progress starts the progress display for the changes of a plan.
@@ -54,7 +54,7 @@ func (p *Progress) Event(e report.Event) {
 		return
 	}
 	text := p.line(e.Time, p.text(e))
-	if p.view.Keep != nil {
+	if p.view.Keep != nil { // the run's log
 		p.view.Keep.Event(e)
 	}
 	e.Text = p.view.clean(e.Text)
@@ -77,6 +77,7 @@ func (p *Progress) line(at time.Time, text string) string {
 // JSON output and the run's log have all of them.
 func (p *Progress) plain(e report.Event) string {
 	if e.Kind == report.Waiting {
+		// A change in a batch is routine, so its wait is printed only if it lasts.
 		if p.waits.begins(e, p.fold.of[e.ID] != nil, p.waitsLong) {
 			return p.line(e.Time, p.text(e))
 		}
@@ -89,6 +90,8 @@ func (p *Progress) plain(e report.Event) string {
 	if b := p.fold.of[e.ID]; b != nil && e.Kind == report.Started {
 		b.begins(e.ID, func() { p.batchLong(b) })
 	}
+	// covered means that the batch's line includes this change. A change whose wait was printed still gets its own
+	// line, which shows that the wait is over.
 	batch, covered := p.fold.ended(e)
 	if waited := isEnd(e.Kind) && p.waits.ends(e.ID); waited || !covered {
 		text += p.line(e.Time, p.text(e))
@@ -136,7 +139,7 @@ func (p *Progress) waitsLong(w *waiting) {
 // Aside hides the live display while do prompts the operator.
 func (p *Progress) Aside(do func()) {
 	if p.live != nil {
-		p.live.step(1)
+		p.live.step(1) // hide the board; -1 shows it again
 		defer p.live.step(-1)
 	}
 	do()
@@ -167,9 +170,9 @@ func (p *Progress) text(e report.Event) string {
 		return fmt.Sprintf("%s  waiting: %s", e.ID, e.Text)
 	case report.Failed:
 		return fmt.Sprintf("%s  FAILED: %v", e.ID, e.Err)
-	case report.Left:
+	case report.Left: // deferred, because it would disrupt service now
 		return fmt.Sprintf("%s  LEFT: %v", e.ID, e.Err)
-	case report.Cut:
+	case report.Cut: // interrupted when the run was stopped
 		return fmt.Sprintf("%s  CUT OFF: %v", e.ID, e.Err)
 	case report.Stopping:
 		return fmt.Sprintf("%v: %s", e.Err, e.Text)

@@ -7,12 +7,12 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// PuppetImport is the result of importing hosts from PuppetDB into an inventory file, which has one row per
-// host.
+// PuppetImport is the result of `drover inventory import puppetdb`, which writes the hosts that PuppetDB knows to
+// an inventory file. A row is the block of one host in that file.
 type PuppetImport struct {
 	File             string
-	Found            provision.Import
-	Changed, Written bool
+	Found            provision.Import // the rows, their changes since the last import, and notes about hosts
+	Changed, Written bool             // the new content differs from the file's; the file was written
 }
 
 type puppetImportJSON struct {
@@ -39,7 +39,7 @@ func (v View) PuppetImport(i PuppetImport, f Format) error {
 			subject = fmt.Sprintf("%s (%s)", n.Host, n.Certname)
 		}
 		text := fmt.Sprintf("%s: %s", v.inline(subject), v.inline(n.Text))
-		if provision.ImportSettled(n) {
+		if provision.ImportSettled(n) { // the note needs no action from the operator
 			v.Note(text)
 		} else {
 			v.Warn("%s", text)
@@ -76,17 +76,19 @@ func importLine(c provision.ImportChange) string {
 	return line
 }
 
+// verdict returns the summary line. counts has the number of changed rows by action.
 func (i PuppetImport) verdict(counts map[string]int) string {
 	rows := count(len(i.Found.Rows), "host")
 	switch {
 	case !i.Changed:
 		return fmt.Sprintf("%s: %s; nothing to change", i.File, rows)
-	case len(i.Found.Changes) == 0:
+	case len(i.Found.Changes) == 0: // the text of the file changes, but no row does
 		return fmt.Sprintf("%s: %s; %s", i.File, rows, i.done("rewritten", "to be rewritten"))
 	}
 	return fmt.Sprintf("%s: %s; %d added, %d updated, %d taken out%s", i.File, rows, counts["add"], counts["update"], counts["drop"], i.done("", " (nothing is written)"))
 }
 
+// done returns yes if the file was written, and no otherwise.
 func (i PuppetImport) done(yes, no string) string {
 	if i.Written {
 		return yes

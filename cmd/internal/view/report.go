@@ -18,6 +18,7 @@ func (v View) Report(r report.Report) error {
 		count[o.Kind]++
 	}
 	took := r.Took.Round(100 * time.Millisecond)
+	// Notes on unreachable hosts (Away) and on manually configured BIG-IPs (ByHand) follow the result.
 	end := leftOut(r.Away) + byHandAtTheEnd(r.ByHand)
 	failed := count[report.Failed] + count[report.Cut]
 	switch {
@@ -78,7 +79,8 @@ func deferredText(r report.Report) string {
 // maxSkippedHosts is how many hosts with skipped changes are named.
 const maxSkippedHosts = 10
 
-// stopped summarizes a run that was stopped early.
+// stopped summarizes a run that was stopped early, as by a signal or its deadline. count has the number of changes
+// by result.
 func (v View) stopped(r report.Report, count map[report.Kind]int, took time.Duration) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "stopped: of %d changes %d are done, %d were under way and cut off, %d failed, %d were left; %s.",

@@ -9,14 +9,16 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// traces lists the kinds of items that `drover reset` removes from a host, in display order, with the noun to
-// print for each. A note is a file in which drover records state on the host.
+// traces lists the kinds of items that `drover reset` removes from a host, in display order, with the noun to print
+// for each. A "note" is a file in which drover records state on the host. "lock" stands for the files that runs
+// leave for the cluster lock.
 var traces = []struct{ kind, noun string }{
 	{"unit", "unit"}, {"component", "component"}, {"file", "file"}, {"data", "data path"},
 	{"container", "pod"}, {"mount", "mount"}, {"network", "network trace"}, {"note", "note"}, {"lock", "run trace"},
 }
 
-// Reset shows what a reset would remove. It shows nothing if no host was reachable.
+// Reset prints what `drover reset` would remove: a row for each host, BIG-IP and etcd member. It prints nothing if
+// no host was reachable. "bare" in the output means that there is nothing to remove.
 func (v View) Reset(p plan.Plan) error {
 	var rows, kept, others []string
 	nodes := map[string]bool{} // names of the Node objects that the plan deletes
@@ -29,11 +31,14 @@ func (v View) Reset(p plan.Plan) error {
 		name := c.ID.Host()
 		switch kind, _, _ := strings.Cut(c.ID.What(), ":"); kind {
 		case "reset":
+			// The reset of a host. Before counts drover's items on it by kind; Content lists the directories that
+			// stay.
 			rows = append(rows, "  "+name+"\t"+traceWords(c.Before, nodes[name]))
 			for dir := range strings.Lines(c.Content) {
 				kept = append(kept, name+":"+strings.TrimSpace(dir))
 			}
 		case "bgp":
+			// The cluster's BGP configuration on a BIG-IP.
 			text := "bare: it has no neighbors of this cluster"
 			if lines := len(strings.Split(c.Before["to remove"], "\n")); c.Action != plan.NoOp {
 				text = count(lines, "line") + " of BGP configuration"
@@ -59,7 +64,7 @@ func (v View) Reset(p plan.Plan) error {
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
-// traceWords counts the items to remove from a host, by kind.
+// traceWords counts the items to remove from a host, by kind. hasNode means that the plan deletes the host's Node.
 func traceWords(found plan.State, hasNode bool) string {
 	if len(found) == 0 && hasNode {
 		return "bare: nothing of drover's is there, but the cluster still has its Node"

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// Screen is a terminal that can be drawn on.
+// Screen is a terminal that supports cursor movement, on which the live progress display can be redrawn.
 type Screen struct {
 	out   io.Writer
 	size  func() (width, height int)
@@ -50,14 +50,14 @@ const redraw = 200 * time.Millisecond
 type live struct {
 	screen *Screen
 	writer *cupwriter.Writer
-	halt   chan struct{}
-	ended  sync.WaitGroup
+	halt   chan struct{}  // closed to stop the redraw loop
+	ended  sync.WaitGroup // waits for that loop
 
 	mu     sync.Mutex
 	board  *board
-	lines  string // to be written above the board
-	drawn  []string
-	aside  int // number of prompts in progress; the board is hidden while there are any
+	lines  string   // permanent output that is yet to be written above the board
+	drawn  []string // the lines of the board that are on the screen
+	aside  int      // number of prompts in progress; the board is hidden while there are any
 	closed bool
 }
 
@@ -85,6 +85,7 @@ func (l *live) loop() {
 	}
 }
 
+// event updates the board, and queues text as permanent output for the next redraw.
 func (l *live) event(e report.Event, text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

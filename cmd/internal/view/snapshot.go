@@ -6,7 +6,8 @@ import (
 	"github.com/droverctl/drover/provision"
 )
 
-// Snapshot prints the revision, size, digest and location of an etcd snapshot.
+// Snapshot prints the revision, size, digest and location of an etcd snapshot. The snapshot is kept on a master
+// (s.Host). s.Copy is the path of a local copy, if one was made.
 func (v View) Snapshot(s provision.Snapshot, format Format) error {
 	if format == JSON {
 		return v.json(s)

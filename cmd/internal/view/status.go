@@ -11,10 +11,11 @@ import (
 	"github.com/droverctl/drover/provision/status"
 )
 
-// maxRows is the number of rows above which only unhealthy ones are shown.
+// maxRows is the number of hosts above which only unhealthy ones get a row. It also limits lists of names and
+// problems.
 const maxRows = 20
 
-// Status shows the health of a cluster.
+// Status prints the result of `drover status`: the health of a cluster.
 func (v View) Status(s status.Status, f Format) error {
 	if f == JSON {
 		return v.json(s)
@@ -25,7 +26,7 @@ func (v View) Status(s status.Status, f Format) error {
 	} else {
 		fmt.Fprintf(&b, "cluster %s: %s\n", s.Cluster, count(len(s.Problems), "problem"))
 	}
-	if s.Standing != "new" {
+	if s.Standing != "new" { // "new" means that no cluster exists on the hosts yet
 		hosts(&b, s)
 		components(&b, s.Hosts)
 		summaries(&b, s)
@@ -46,7 +47,7 @@ func table(b *strings.Builder, rows []string) {
 // hosts writes a row per host; in a large cluster, only for unhealthy hosts.
 func hosts(b *strings.Builder, s status.Status) {
 	rows := []string{"\nHOST\tROLE\tNODE\tCOMPONENTS\tCERTIFICATES\tBGP"}
-	left := 0
+	left := 0 // healthy hosts that get no row
 	for i, h := range s.Hosts {
 		row, well := hostRow(s, i)
 		if well && len(s.Hosts) > maxRows {
@@ -63,6 +64,7 @@ func hosts(b *strings.Builder, s status.Status) {
 	}
 }
 
+// hostRow returns the columns after the name for host i, and whether the host is healthy.
 func hostRow(s status.Status, i int) (row string, well bool) {
 	h := s.Hosts[i]
 	role := "node"
@@ -71,7 +73,7 @@ func hostRow(s status.Status, i int) (row string, well bool) {
 	}
 	node := "Ready"
 	switch {
-	case h.Node.Why == "not known":
+	case h.Node.Why == "not known": // the Node could not be read from the API
 		node = "not known"
 	case h.Node.Why == status.NoNode:
 		node = "NOT JOINED"
@@ -81,12 +83,12 @@ func hostRow(s status.Status, i int) (row string, well bool) {
 	if h.Node.Cordoned {
 		node += ", cordoned"
 	}
-	if h.Away != "" {
+	if h.Away != "" { // Away is why the host is unreachable
 		return fmt.Sprintf("%s\t%s\tUNREACHABLE\t-\t-", role, node), false
 	}
 	up, units := 0, 0
 	for _, c := range h.Components {
-		if c.Unit == "" {
+		if c.Unit == "" { // a program without a systemd unit, such as runc
 			continue
 		}
 		units++
@@ -99,10 +101,13 @@ func hostRow(s status.Status, i int) (row string, well bool) {
 		active = fmt.Sprintf("%d of %d ACTIVE", up, units)
 	}
 	sessions, bgpHealthy := hostSessions(s.BGP, h.Name)
+	// Network is why the host's calico-node pod is not ready. UnreachedAPIs are the masters whose running API
+	// server the host cannot connect to.
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", role, node, active, soonest(h.Certificates), sessions),
 		h.Node.Ready && h.Network == "" && len(h.UnreachedAPIs) == 0 && up == units && bgpHealthy && lasting(h.Certificates)
 }
 
+// soonest describes the certificate that expires first, or its defect (Why). certs is sorted by expiry.
 func soonest(certs []status.Expiry) string {
 	if len(certs) == 0 {
 		return "-"
@@ -117,11 +122,13 @@ func soonest(certs []status.Expiry) string {
 // renewalDays is how many days before its expiry a certificate is renewed.
 const renewalDays = 30
 
+// lasting reports whether the certificate that expires first has no defect and is not yet due for renewal.
 func lasting(certs []status.Expiry) bool {
 	return len(certs) == 0 || certs[0].Why == "" && certs[0].DaysLeft >= renewalDays
 }
 
-// hostSessions counts the BGP sessions that a host reports.
+// hostSessions counts the BGP sessions that a host reports, with BIG-IPs and with other hosts. well means that all
+// are established.
 func hostSessions(b status.BGPStatus, name string) (text string, well bool) {
 	well = true
 	up, want := 0, 0
@@ -131,7 +138,7 @@ func hostSessions(b status.BGPStatus, name string) (text string, well bool) {
 				continue
 			}
 			want++
-			if s.AtHost == nil {
+			if s.AtHost == nil { // the host's end could not be read
 				return "not known", false
 			}
 			well = well && s.Up()
@@ -221,13 +228,14 @@ func summaries(b *strings.Builder, s status.Status) {
 		rows = append(rows, f5.Name+"\t"+bigIPSummary(f5))
 	}
 	rows = append(rows, "certificates\t"+certificateSummary(s))
-	if len(s.Strangers) > 0 {
+	if len(s.Strangers) > 0 { // Nodes that the inventory does not list
 		rows = append(rows, "strangers\t"+listed(s.Strangers))
 	}
 	rows = append(rows, "inventory\t"+differences(s.Inventory))
 	table(b, rows)
 }
 
+// certificateSummary names the valid host certificate and the CA that expire first.
 func certificateSummary(s status.Status) string {
 	text := "none was seen"
 	var first status.Expiry
@@ -249,6 +257,8 @@ func certificateSummary(s status.Status) string {
 	return text
 }
 
+// differences summarizes how the cluster differs from the inventory. Things counts all resources, Pending has those
+// that need a change, and Unseen counts those that could not be observed. Why is set if the comparison failed.
 func differences(d status.Differences) string {
 	switch {
 	case d.Why != "":

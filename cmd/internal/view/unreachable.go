@@ -10,8 +10,9 @@ import (
 // hosts are grouped by cause, and at most this many causes are shown.
 const maxUnreachable = 10
 
-// Away warns about unreachable hosts. The parameter what follows each host's name and states the consequence.
-// Many hosts are grouped by cause, so that a rack without power does not produce a hundred identical lines.
+// Away warns about unreachable hosts; hosts has the error of each. what is the phrase that follows a host's name,
+// such as "is left out". Many hosts are grouped by cause, so that a rack without power does not produce a hundred
+// identical lines.
 func (v View) Away(what string, hosts map[string]error) {
 	names := slices.Sorted(maps.Keys(hosts))
 	if len(names) <= maxUnreachable {

@@ -38,6 +38,7 @@ func (v View) Validation(found Validation, f Format) error {
 	}
 	problems := append(diag.Problems{}, found.Problems...)
 	if found.Cluster != nil {
+		// Checks that did not pass become problems. Quote adds the inventory's source line to each.
 		judged := readiness.CapacityProblems(found.Capacity)
 		found.Cluster.Quote(judged)
 		for _, p := range groupProblems(judged) {
@@ -55,6 +56,7 @@ func (v View) Validation(found Validation, f Format) error {
 	return v.Line(verdict(found))
 }
 
+// verdict returns the summary line for a valid inventory.
 func verdict(found Validation) string {
 	c := found.Cluster
 	return fmt.Sprintf("cluster %s: %s, %s, %s; the inventory is valid; capacity: %s",
@@ -74,6 +76,7 @@ func validationDocument(found Validation) validationJSON {
 	return doc
 }
 
+// count formats a number with its noun: "1 host", "2 hosts".
 func count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

@@ -17,9 +17,9 @@ type waits map[plan.ID]*waiting
 type waiting struct {
 	printed map[string]bool // causes that were printed, without their digits
 	last    string          // the text that was printed last
-	latest  report.Event
-	timer   *time.Timer // delays the printing of latest; nil if not running
-	shown   bool        // false while a routine wait is still hidden; see shortWait
+	latest  report.Event    // the most recent Waiting event
+	timer   *time.Timer     // delays the printing of latest; nil if not running
+	shown   bool            // false while a routine wait is still hidden; see shortWait
 }
 
 // shortWait is how long a routine wait may take before it is printed.
@@ -28,8 +28,8 @@ const shortWait = 5 * time.Second
 // repeatDelay throttles messages that repeat an earlier one, or differ from it only in their numbers.
 const repeatDelay = time.Minute
 
-// begins records a Waiting event and reports whether to print it now. If not, a timer may invoke the
-// callback later. If short is true, the wait is routine and stays hidden for shortWait.
+// begins records a Waiting event and reports whether to print it now. If not, a timer may call later, which then
+// asks due whether to print it. If short is true, the wait is routine and stays hidden for shortWait.
 func (w waits) begins(e report.Event, short bool, later func(*waiting)) bool {
 	one := w[e.ID]
 	if one == nil {
@@ -58,7 +58,7 @@ func (w *waiting) due() bool {
 	if w.latest.Text == w.last {
 		return false
 	}
-	w.isNew()
+	w.isNew() // marks the cause as printed
 	w.last = w.latest.Text
 	return true
 }

@@ -63,8 +63,8 @@ func Find(name string) Program {
 	return p
 }
 
-// Covers reports whether the flags and settings apply to a version. Later patch releases may have
-// more.
+// Covers reports whether the flags and settings apply to a version: one of the same minor release that is not newer
+// than p.Version. Later patch releases may have more flags and settings.
 func (p Program) Covers(version string) bool {
 	known, asked := "v"+p.Version, "v"+version
 	return semver.MajorMinor(known) == semver.MajorMinor(asked) && semver.Compare(asked, known) <= 0
@@ -76,8 +76,8 @@ type Unknown struct {
 	Siblings []string // the known settings at the same level
 }
 
-// Check decodes one setting of the configuration file as the program does. unknown are settings
-// that the program ignores. err means that the program would not start.
+// Check decodes one setting of the configuration file as the program does. The result unknown lists the settings
+// that the program would ignore. An error means that the program would not start.
 func (p Program) Check(name string, value any) (unknown []Unknown, err error) {
 	text, err := json.Marshal(map[string]any{name: value})
 	if err != nil {

@@ -40,10 +40,12 @@ func usualCommands() map[string]Handler {
 	}
 }
 
+// fail returns the result of a command that prints a message to stderr and exits with this code.
 func fail(exit int, format string, args ...any) host.Result {
 	return host.Result{Exit: exit, Stderr: fmt.Appendf(nil, format+"\n", args...)}
 }
 
+// out returns the result of a command that prints s and succeeds.
 func out(s string) host.Result { return host.Result{Stdout: []byte(s)} }
 
 // refused is the result of a call that the handler does not simulate.
@@ -69,8 +71,9 @@ func options(c Call, letters string) (flags string, operands []string, ok bool) 
 	return flags, operands, true
 }
 
-// writeFiles simulates the script drover-write-files. It writes nothing unless all content has
-// arrived.
+// writeFiles simulates the script drover-write-files. Its arguments are the number of files, and then the path,
+// mode, owner and size of each. Stdin has the contents, one after the other. It writes nothing unless all content
+// has arrived.
 func writeFiles(s *State, c Call) host.Result {
 	if len(c.Argv) < 2 || c.Argv[1] != strconv.Itoa((len(c.Argv)-2)/4) || len(c.Argv)%4 != 2 {
 		return refused(c)
@@ -99,6 +102,7 @@ func writeFiles(s *State, c Call) host.Result {
 	return host.Result{}
 }
 
+// sysctl and the handlers below simulate the Unix commands of the same names.
 func sysctl(s *State, c Call) host.Result {
 	flags, operands, ok := options(c, "nweq")
 	if !ok {
@@ -227,6 +231,7 @@ func chown(s *State, c Call) host.Result {
 	return s.change(words[1:], "chown", func(f *File) { f.Owner = words[0] })
 }
 
+// change applies f to each named file, following symlinks. command is the name to use in error messages.
 func (s *State) change(names []string, command string, f func(*File)) host.Result {
 	for _, n := range names {
 		file, at, err := s.Resolve(n)

@@ -15,6 +15,7 @@ type (
 )
 
 const (
+	// The effects.
 	Fail Effect = "fail" // the command exits with an error
 	Hang Effect = "hang" // no answer, until the caller gives up
 	Cut  Effect = "cut"  // the connection breaks
@@ -23,6 +24,7 @@ const (
 	// The disk is full until ClearFaults. The moment is always Before.
 	Full Effect = "full"
 
+	// The moments: before the command has taken effect, after it has, or while its input is arriving.
 	Before Moment = ""
 	After  Moment = "after"
 	Amid   Moment = "amid" // over SSH: in the middle of stdin, or of a file over SFTP
@@ -36,8 +38,8 @@ type Fault struct {
 	When  Moment
 	Bytes int // for Amid: the number of bytes after which to trigger
 
-	Exit   int // Fail: the exit code; 1 when 0
-	Stderr string
+	Exit   int    // for Fail: the exit code; 0 means 1
+	Stderr string // for Fail: the error output
 	// Struck is called when the fault triggers over SSH, before the client sees it. It may be nil.
 	Struck func()
 }
@@ -56,6 +58,8 @@ func (f Fault) matches(op Op) bool {
 	return (f.N == 0 || f.N == op.N) && strings.Contains(strings.Join(op.Argv, " "), f.Match)
 }
 
+// strikes reports whether the fault interrupts its operation at moment m. The zero Fault never does. Nor does Full:
+// the operation runs, and fails if it writes to the disk.
 func (f Fault) strikes(m Moment) bool { return f.Do != "" && f.Do != Full && f.When == m }
 
 func (f Fault) result() host.Result { return host.Result{Exit: f.Exit, Stderr: []byte(f.Stderr)} }
@@ -66,7 +70,8 @@ func (f Fault) struck() {
 	}
 }
 
-// wait returns the fault's error for an operation that does not use SSH.
+// wait returns the fault's error for an operation that is called directly, without SSH. For Hang, it first blocks
+// until ctx ends.
 func (f Fault) wait(ctx context.Context) error {
 	if f.Do == Cut || f.Do == Reboot {
 		return errors.New("hosttest: the connection was cut")

@@ -16,7 +16,9 @@ type epoch struct {
 	n   uint64 // 0: the command is not fenced
 }
 
-// unguarded splits a command into its fencing token and the wrapped command.
+// unguarded splits a command into its fencing token and the wrapped command. A fenced command has the form `env
+// DROVER_EPOCH=DIR/N. sh -c SCRIPT drover-guard DIR N COMMAND...`. Any other is returned unchanged, with the zero
+// epoch.
 func unguarded(argv []string) (epoch, []string) {
 	if len(argv) < 9 || argv[0] != "env" || argv[5] != "drover-guard" || argv[1] != "DROVER_EPOCH="+argv[6]+"/"+argv[7]+"." {
 		return epoch{}, argv
@@ -28,8 +30,8 @@ func unguarded(argv []string) (epoch, []string) {
 	return epoch{argv[6], n}, argv[8:]
 }
 
-// admit simulates fencing: it rejects a command with an outdated epoch, and records the highest
-// epoch.
+// admit simulates fencing: it rejects a command whose epoch is lower than the recorded one. Otherwise it records e,
+// as an empty file in e.dir that is named after the number.
 func (s *State) admit(e epoch) (_ host.Result, ok bool) {
 	if e.n == 0 {
 		return host.Result{}, true

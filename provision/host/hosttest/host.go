@@ -31,7 +31,8 @@ type Call struct {
 // handler at a time.
 type Handler func(s *State, c Call) host.Result
 
-// Host is a fake machine.
+// Host is a fake machine for tests. It implements host.Writer by passing each command to a Handler, and records
+// every operation.
 type Host struct {
 	tb   TB
 	name string
@@ -40,9 +41,9 @@ type Host struct {
 	state    State
 	commands map[string]Handler // by argv[0]
 	scripts  map[string]Handler // by a script's first line
-	ops      []Op
-	faults   []Fault
-	full     bool // the disk is full
+	ops      []Op               // the operations so far
+	faults   []Fault            // injected failures that have not triggered yet
+	full     bool               // the disk is full
 }
 
 var _ host.Writer = (*Host)(nil)
@@ -123,6 +124,7 @@ func (h *Host) Upload(ctx context.Context, name string, content host.Content, me
 	return exitError(h.name, c, res, err)
 }
 
+// fileArgv returns the command line that writes a file: command, path, mode, owner and size.
 func fileArgv(command, name string, meta host.FileMeta, size int64) []string {
 	owner := meta.Owner
 	if owner == "" {
@@ -199,8 +201,9 @@ func (h *Host) operate(ctx context.Context, c host.Cmd, op Op) (host.Result, err
 	return res, nil
 }
 
-// perform runs a command's handler and records the result. An error means misuse of the simulation,
-// and has already failed the test.
+// perform runs the handler of c and records the result as operation n. under is the command's fencing token, by
+// which the host rejects a run that has lost the cluster-wide lock. If probe is true, the command must change
+// nothing. An error means misuse of the simulation, and has already failed the test.
 func (h *Host) perform(n int, c Call, under epoch, probe bool) (host.Result, error) {
 	h.tb.Helper()
 	h.mu.Lock()
@@ -243,8 +246,8 @@ func (h *Host) perform(n int, c Call, under epoch, probe bool) (host.Result, err
 	return res, nil
 }
 
-// splitProbe separates a command from the probe that is appended to it. The probe is nil if there
-// is none.
+// splitProbe separates a command from the read-only probe script that drover may append to save a round trip. The
+// probe is nil if there is none.
 func splitProbe(c Call) (Call, *Call) {
 	const begins = "\nexec sh -c "
 	text := c.Script
@@ -280,6 +283,7 @@ func (h *Host) handler(c Call) (Handler, error) {
 	return nil, fmt.Errorf("hosttest: %s: unknown command %q", h.name, c.Argv)
 }
 
+// firstDifference describes the first line in which two state dumps differ.
 func firstDifference(a, b string) string {
 	x, y := strings.Split(a, "\n"), strings.Split(b, "\n")
 	for i := range min(len(x), len(y)) {

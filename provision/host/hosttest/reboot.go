@@ -42,7 +42,8 @@ func (h *Host) Restore(s State) {
 	h.state, h.ops, h.faults, h.full = s.clone(), nil, nil, false
 }
 
-// holdsMoreThan reports whether a file was created or its content changed.
+// holdsMoreThan reports whether s has a file that is new or has other content than in before. Such a change fails
+// while the disk is full.
 func (s State) holdsMoreThan(before State) bool {
 	for name, f := range s.Files {
 		if old, had := before.Files[name]; !had || old.Content != f.Content {

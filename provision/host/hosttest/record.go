@@ -20,7 +20,8 @@ const (
 	OpSFTP  OpKind = "sftp"
 )
 
-// Op is a recorded operation. On a real machine, every user could read its Argv in /proc.
+// Op is a command or file write that a fake Host has recorded, for tests to inspect. Argv must hold no secret: on a
+// real machine, every user could read it in /proc.
 type Op struct {
 	N           int // sequence number, starting at 1
 	Kind        OpKind
@@ -35,7 +36,8 @@ type Op struct {
 	Stopped     bool // the client canceled it
 }
 
-// begin records a new operation, and returns its fault and its number.
+// begin records a new operation. It returns the first injected fault that matches, which is then used up, or else
+// the zero Fault. It also returns the operation's number.
 func (h *Host) begin(op Op) (Fault, int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -58,12 +60,14 @@ func (h *Host) record(n int, stdin []byte, exit int) {
 	op.Stdin, op.StdinSHA256, op.StdinSize, op.Exit, op.Ended = bytes.Clone(stdin), hex.EncodeToString(sum[:]), len(stdin), exit, true
 }
 
+// finish is like record, but takes h.mu itself.
 func (h *Host) finish(n int, stdin []byte, exit int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.record(n, stdin, exit)
 }
 
+// stopped records that the client has canceled operation n.
 func (h *Host) stopped(n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

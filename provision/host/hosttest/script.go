@@ -25,6 +25,8 @@ func scripted(s *State, c Call) host.Result {
 	return res
 }
 
+// run runs c.Script on a temporary copy of the simulated directory c.Argv[2], and stores the result in s. In the
+// output, the path of the copy is replaced by the simulated one.
 func (s *State) run(c Call) (host.Result, error) {
 	dir := c.Argv[2]
 	base, err := os.MkdirTemp(memory(), "drover-hosttest-")
@@ -46,7 +48,7 @@ func (s *State) run(c Call) (host.Result, error) {
 		}
 	}
 	argv := append([]string{"-c", c.Script}, c.Argv...)
-	argv[4] = copied
+	argv[4] = copied // replaces c.Argv[2]
 	cmd := exec.Command("sh", argv...)
 	cmd.Stdin = bytes.NewReader(c.Stdin)
 	res, err := Exec(cmd)
@@ -88,7 +90,7 @@ func (s *State) take(from, dir string) error {
 			return err
 		}
 		now.Mtime = was[name].Mtime
-		if now != was[name] {
+		if now != was[name] { // only a changed file gets a new modification time
 			now.Mtime = s.Now
 		}
 		s.Files[name] = now

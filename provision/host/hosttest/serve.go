@@ -53,8 +53,8 @@ type Config struct {
 type Sudo struct {
 	Password string // "" is NOPASSWD
 	Cached   bool   // sudo has cached credentials and does not prompt
-	Denied   bool
-	WantsTTY bool // Defaults requiretty
+	Denied   bool   // the user may not run commands as root
+	WantsTTY bool   // Defaults requiretty
 }
 
 // Server is an SSH server on the loopback interface that runs commands on a fake Host.
@@ -71,22 +71,22 @@ type Server struct {
 	mu sync.Mutex
 	activity
 	begun map[string]int // operation number of each command, by the unique marker that the client sent
-	tries []string
+	tries []string       // the passwords that sudo has read
 	outage
-	turns atomic.Int64
+	turns atomic.Int64 // network round trips
 }
 
 // activity tracks the connections of a server. Server.mu guards it.
 type activity struct {
-	conns map[*slowConn]bool
-	count int
-	busy  int        // connections and sessions that are being served
-	idle  *sync.Cond // signaled when one of them ends
+	conns map[*slowConn]bool // the open connections
+	count int                // all connections so far
+	busy  int                // connections and sessions that are being served
+	idle  *sync.Cond         // signaled when one of them ends
 }
 
 // outage holds the delays and connection failures that a test has injected. Server.mu guards it.
 type outage struct {
-	pace time.Duration
+	pace time.Duration // how long an SFTP write takes
 	// vanished makes the server close all new connections.
 	vanished bool
 	refuses  int    // connections that are yet to be refused
@@ -249,6 +249,7 @@ func (s *Server) pause() time.Duration {
 // Freeze stops responding on all open connections.
 func (s *Server) Freeze() { s.each((*slowConn).freeze) }
 
+// began records that the command with this marker is operation n of the host, so that stop can find it.
 func (s *Server) began(marker string, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -74,6 +74,9 @@ func (x *session) exec(line string) {
 	x.ch.SendRequest("exit-status", false, ssh.Marshal(struct{ Code uint32 }{uint32(res.Exit)}))
 }
 
+// shell interprets a command line of drover's SSH transport: `[sudo OPTIONS --] sh -c WRAPPER MARKER COMMAND...`.
+// The wrapper script prints the marker, a string that is unique to the command, to separate the command's output
+// from that of the login shell and sudo. An error means that the client gets no response.
 func (x *session) shell(line string) (host.Result, error) {
 	tb := x.server.tb
 	argv, err := words(line)
@@ -100,7 +103,7 @@ func (x *session) shell(line string) (host.Result, error) {
 	io.WriteString(x.ch, marker+"\n")
 	switch label, _, _ := strings.Cut(argv[2], ";"); label {
 	case ": drover-start":
-	case ": drover-start-after":
+	case ": drover-start-after": // this wrapper skips stdin up to the marker, in case sudo left a password unread
 		for {
 			l, err := x.in.ReadString('\n')
 			if err != nil {
@@ -121,7 +124,7 @@ func (x *session) shell(line string) (host.Result, error) {
 // command runs the unwrapped command and applies a matching fault.
 func (x *session) command(line, marker string, argv []string) (host.Result, error) {
 	h := x.server.host
-	under, argv := unguarded(argv)
+	under, argv := unguarded(argv) // under is the fencing token of the run that holds the cluster-wide lock
 	script := ""
 	op := Op{Kind: OpExec, Line: line, Argv: argv}
 	if len(argv) > 3 && argv[0] == "sh" && argv[1] == "-c" && strings.HasPrefix(argv[2], ": drover-") {
@@ -137,6 +140,7 @@ func (x *session) command(line, marker string, argv []string) (host.Result, erro
 	if fault.Do == Full {
 		fault.struck()
 	}
+	// drover-stop cancels the earlier command whose marker it names.
 	if op.Argv[0] == "drover-stop" && !fault.strikes(Before) {
 		x.server.stop(op.Argv[1])
 		h.finish(n, nil, 0)
@@ -151,6 +155,7 @@ func (x *session) command(line, marker string, argv []string) (host.Result, erro
 		return host.Result{}, x.stop(fault)
 	}
 	var stdin bytes.Buffer
+	// drover-stage keeps an upload directory for as long as its stdin is open, so its input is not read first.
 	if op.Argv[0] != "drover-stage" {
 		io.Copy(&stdin, x.in)
 	} else if !fault.strikes(Before) {
@@ -175,6 +180,8 @@ func (x *session) command(line, marker string, argv []string) (host.Result, erro
 	return res, nil
 }
 
+// stop applies a fault that withholds the response: it hangs, cuts the connection or reboots the host. It returns
+// an error once the session is closed.
 func (x *session) stop(f Fault) error {
 	f.struck()
 	switch f.Do {

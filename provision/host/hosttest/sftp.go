@@ -26,6 +26,7 @@ func (x *session) sftp() {
 	sftp.NewRequestServer(x.ch, sftp.Handlers{FileGet: f, FilePut: f, FileCmd: f, FileList: f}).Serve()
 }
 
+// refused fails the test because of a request that is not simulated.
 func (f userFiles) refused(r *sftp.Request) error {
 	f.server.tb.Errorf("hosttest: SFTP %s of %s is not simulated; add it", r.Method, r.Filepath)
 	return sftp.ErrSSHFxOpUnsupported
@@ -67,7 +68,7 @@ func (f userFiles) Filewrite(r *sftp.Request) (io.WriterAt, error) {
 	return &upFile{userFiles: f, name: r.Filepath, n: n, fault: fault}, nil
 }
 
-// strike applies a fault and returns the error for the SFTP client.
+// strike applies an injected fault to the host's operation number n, and returns the error for the SFTP client.
 func (f userFiles) strike(fault Fault, n int) error {
 	if fault.Do == Fail {
 		f.server.host.finish(n, nil, fault.Exit)
@@ -76,12 +77,12 @@ func (f userFiles) strike(fault Fault, n int) error {
 	return f.stop(fault)
 }
 
-// upFile is a file that is being written.
+// upFile is a file that is being uploaded. Its content reaches the fake host on Close.
 type upFile struct {
 	userFiles
 	name  string
-	n     int
-	fault Fault
+	n     int   // the upload's number among the host's recorded operations
+	fault Fault // the failure to inject, if any
 
 	mu      sync.Mutex
 	content []byte
@@ -123,8 +124,8 @@ func (f *upFile) Close() error {
 	return nil
 }
 
-// keep simulates the script drover-stage, which creates a temporary directory for an upload and removes it
-// when stdin is closed or the connection is lost.
+// keep simulates the script drover-stage, which creates a temporary directory for an upload and removes it when
+// stdin is closed or the connection is lost. n is the number of the operation, and under is its fencing token.
 func (x *session) keep(n int, argv []string, under epoch) (host.Result, error) {
 	res, err := x.server.host.perform(n, Call{Argv: argv}, under, false)
 	if err != nil || res.Exit != 0 {

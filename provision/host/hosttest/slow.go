@@ -15,15 +15,16 @@ type slowConn struct {
 	drop     int64 // bytes left until the connection is cut; 0 is never
 	queue    chan packet
 	done     chan struct{}
-	turns    *atomic.Int64
-	received atomic.Bool // the client has sent data since the last response
+	turns    *atomic.Int64 // counts round trips; shared by all connections of the server
+	received atomic.Bool   // the client has sent data since the last response
 
 	once   sync.Once
 	mu     sync.Mutex
-	frozen bool
+	frozen bool      // output is dropped, and reads block
 	free   time.Time // when all queued data will have been sent
 }
 
+// packet is queued output, with the time at which the client is to receive it.
 type packet struct {
 	due  time.Time
 	data []byte
@@ -44,6 +45,7 @@ func newSlowConn(c net.Conn, conf Config, turns *atomic.Int64) *slowConn {
 // queued reports whether output is delayed.
 func (s *slowConn) queued() bool { return s.delay > 0 || s.rate > 0 }
 
+// deliver sends each queued packet when it is due, until the connection is closed.
 func (s *slowConn) deliver() {
 	for {
 		select {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// State is the state of a machine, which handlers read and change.
+// State is the state of a fake machine. The handlers that simulate commands read and change it.
 type State struct {
 	Files    map[string]File // by clean absolute name; "/" is always a directory
 	Units    map[string]Unit // by full name: kubelet.service
@@ -133,7 +133,7 @@ func (s *State) Entry(name string) string {
 
 // Resolve follows all symlinks, and returns the file and its real path.
 func (s *State) Resolve(name string) (File, string, error) {
-	left := 40
+	left := 40 // limits the steps, so that a symlink loop ends
 	return s.resolve(path.Clean(name), &left)
 }
 

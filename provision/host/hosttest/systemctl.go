@@ -70,7 +70,8 @@ func systemctl(s *State, c Call) host.Result {
 	return res
 }
 
-// apply runs a systemctl command on one unit.
+// apply runs a systemctl verb on one unit; now is the flag --now. It returns the word that systemctl prints, if
+// any, and the exit code. Code 64 means that the verb is not simulated.
 func (u *Unit) apply(s *State, verb string, now bool) (word string, exit int) {
 	switch verb {
 	case "is-active":
@@ -115,6 +116,7 @@ func (u *Unit) apply(s *State, verb string, now bool) (word string, exit int) {
 	return "", 0
 }
 
+// start starts or restarts the unit and returns systemctl's exit code.
 func (u *Unit) start(s *State) int {
 	u.Active = false
 	if u.Masked || u.FailStart != "" {

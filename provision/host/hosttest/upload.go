@@ -12,6 +12,9 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
+// This file simulates the scripts that put a large file on a host. Over SSH, stage creates a directory that the
+// login user owns, the client writes the file "sent" into it by SFTP, and place moves that file to its destination.
+
 // upload simulates an upload without SSH. Arguments: file, mode, owner, size, digest.
 func upload(s *State, c Call) host.Result {
 	if len(c.Argv) != 6 {
@@ -63,7 +66,8 @@ func place(s *State, c Call) host.Result {
 	return s.arrive(c.Argv[2:], sent.Content)
 }
 
-// arrive checks the size and digest of content, and writes the file.
+// arrive checks the size and digest of content, and writes the file. argv is: file, mode, owner, size, digest. As
+// in the real script, a mismatch has exit code 65.
 func (s *State) arrive(argv []string, content string) host.Result {
 	name, owner, size, want := argv[0], argv[2], argv[3], argv[4]
 	mode, err := strconv.ParseUint(argv[1], 8, 32)

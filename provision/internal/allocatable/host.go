@@ -33,8 +33,8 @@ func OnHost(c *inventory.Cluster, h inventory.Host, cores int, memory int64) (Ku
 	return k, true
 }
 
-// Kept returns what a host's kubelet reserves for the system and Kubernetes: as configured, or else by the
-// inventory's model.
+// Kept returns the CPU and memory that a host's kubelet reserves: the sum of kubeReserved and systemReserved.
+// Values in the inventory's kubelet configuration take precedence over those that OnHost computes.
 func Kept(c *inventory.Cluster, h inventory.Host, cores int, memory int64) Amounts {
 	k, _ := OnHost(c, h, cores, memory)
 	var sum Amounts

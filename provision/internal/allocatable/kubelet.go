@@ -12,9 +12,9 @@ type Kubelet struct {
 	EvictionHard   map[string]string `json:"evictionHard"`
 }
 
-// Kubelet returns the kubelet settings for n. The parameter system becomes systemReserved, and the rest of
-// n.Reserved becomes kubeReserved, so that their sum is at least n.Reserved. All eviction thresholds are set,
-// because setting one disables the defaults of the others.
+// Kubelet returns the kubelet settings that enforce n, the reservation computed for one machine. The parameter
+// system becomes systemReserved, and the rest of n.Reserved becomes kubeReserved, so that their sum is at least
+// n.Reserved. All eviction thresholds are set, because setting one disables the defaults of the others.
 func (n Node) Kubelet(system Amounts) Kubelet {
 	return Kubelet{
 		SystemReserved: quantities(system),
@@ -35,6 +35,7 @@ func (n Node) eviction() map[string]string {
 	return hard
 }
 
+// quantities formats a as Kubernetes quantities by resource name, leaving out zero amounts.
 func quantities(a Amounts) map[string]string {
 	q := map[string]string{}
 	if a.CPU > 0 {

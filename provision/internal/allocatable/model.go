@@ -2,7 +2,8 @@ package allocatable
 
 import "fmt"
 
-// Model names a formula for how much of a machine is reserved.
+// Model names a formula for how much of a machine's CPU and memory is reserved for the system and Kubernetes, and
+// so is not available to pods.
 type Model string
 
 // The models. GDC (Google Distributed Cloud) is meant for on-premises machines and is the default.
@@ -65,8 +66,8 @@ type Node struct {
 	Model       Model
 	Reserved    Amounts // for the system and Kubernetes together
 	Eviction    int64   // bytes that hard eviction keeps free in addition
-	Allocatable Amounts
-	Pods        int
+	Allocatable Amounts // what is left for pods
+	Pods        int     // the maximum number of pods
 }
 
 // Of applies a model to a machine. A machine that is smaller than the reservation has nothing allocatable.
@@ -89,6 +90,7 @@ func (m Model) Of(machine Machine) (Node, error) {
 	return n, nil
 }
 
+// reserve returns what the model reserves on a machine. Source spells out the formulas.
 func (m Model) reserve(machine Machine) (Amounts, error) {
 	cores, memory, pods := int64(machine.Cores), machine.Memory, int64(machine.MaxPods)
 	switch m {

@@ -37,6 +37,7 @@ func tiers(amount int64, of []tier, rest int64) (sum int64) {
 
 // azureCPU returns the millicores that AKS reserves, interpolating linearly in its published table.
 func azureCPU(cores int64) int64 {
+	// Here a tier is a point of the table: a number of cores, and the millicores reserved in total.
 	table := []tier{{0, 0}, {1, 60}, {2, 100}, {4, 140}, {8, 180}, {16, 260}, {32, 420}, {64, 740}}
 	for i := 1; i < len(table); i++ {
 		low, high := table[i-1], table[i]

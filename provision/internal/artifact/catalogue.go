@@ -9,7 +9,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Release is a downloadable file of a component.
+// Release is a downloadable file of a cluster component, such as etcd or the kubelet: a binary, an archive or a
+// manifest.
 type Release struct {
 	Component string
 	Version   string
@@ -51,6 +52,7 @@ func All(c *inventory.Cluster) []Release {
 	return slices.Concat(NodeReleases(c), MasterReleases(c), []Release{CalicoManifest(c)})
 }
 
+// kubernetes returns the releases of the named Kubernetes binaries, in the inventory's version.
 func kubernetes(c *inventory.Cluster, programs ...string) []Release {
 	var rs []Release
 	for _, p := range programs {
@@ -59,8 +61,8 @@ func kubernetes(c *inventory.Cluster, programs ...string) []Release {
 	return rs
 }
 
-// sums returns the path of the published SHA-256 digest of a release, in the form of Path, or "" if
-// there is none.
+// sums returns the HOST/PATH of the checksum file in which upstream publishes the release's SHA-256 digest, or ""
+// if there is none.
 func (r Release) sums() string {
 	dir := path.Dir(r.Path)
 	switch r.Component {

@@ -27,10 +27,10 @@ func CoreDNSImage(c *inventory.Cluster) string {
 	return "registry.k8s.io/coredns/coredns:v" + c.CoreDNS.Version
 }
 
-// Registries returns the registries that the inventory's own registry replaces.
+// Registries returns the public registries that are replaced by the mirror registry, if the inventory sets one.
 func Registries() []string { return []string{"docker.io", "registry.k8s.io", "quay.io"} }
 
-// mirrored reports whether hosts pull an image from the inventory's own registry.
+// mirrored reports whether hosts pull an image from the inventory's mirror registry.
 func mirrored(c *inventory.Cluster, image string) bool {
 	registry, _, _ := strings.Cut(image, "/")
 	return c.Artifacts.Registry != "" && slices.Contains(Registries(), registry)
@@ -45,8 +45,8 @@ func source(c *inventory.Cluster, image string) string {
 	return image
 }
 
-// Image returns the name of an image with its tag and, if it is locked for this cluster, its
-// digest.
+// Image returns image, a name with a tag, followed by "@" and its digest if the lock file pins one for this
+// cluster.
 func (l Lock) Image(c *inventory.Cluster, image string) string {
 	if digest := l.Images[source(c, image)]; digest != "" {
 		return image + "@" + digest

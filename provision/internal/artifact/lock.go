@@ -23,8 +23,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Lock has the expected digests of releases and images. It is stored in a file next to the
-// inventory.
+// Lock pins the expected digests of release files (binaries, archives and manifests) and of images. It is stored in
+// a lock file next to the inventory.
 type Lock struct {
 	SchemaVersion int `json:"schema_version"`
 	// Files maps the path of a release to its digest, "sha256:" and 64 hexadecimal digits.
@@ -114,9 +114,10 @@ type Fetcher struct {
 // maxDownloads is the number of parallel downloads.
 const maxDownloads = 4
 
-// Extend downloads releases and returns the lock with their digests. Existing entries stay,
-// including those of other versions, which hosts may still use. A changed digest is an error,
-// unless replace is set. A digest that differs from the published one is always an error.
+// Extend downloads releases and returns a copy of l with their digests. Existing entries stay, including those of
+// other versions, which hosts may still use. A digest that differs from the pinned one is an error, unless replace
+// is set. One that differs from the publisher's checksum file is always an error. report is called for each
+// release; published is true if that checksum file confirmed the digest.
 func (l Lock) Extend(ctx context.Context, f Fetcher, releases []Release, replace bool, report func(r Release, digest string, published bool)) (Lock, error) {
 	out := Lock{SchemaVersion: 1, Files: maps.Clone(l.Files), Images: l.Images}
 	digests, published := make([]string, len(releases)), make([]bool, len(releases))
@@ -218,6 +219,7 @@ func (l *limitedBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// fetch downloads url and writes the body to to. It does not verify a digest.
 func (f Fetcher) fetch(ctx context.Context, url string, to io.Writer) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

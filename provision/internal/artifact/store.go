@@ -22,7 +22,7 @@ const maxUploads = 8
 // when the first host needs it, and verified before it is sent.
 type Store struct {
 	fetcher Fetcher
-	slots   chan struct{}
+	slots   chan struct{} // semaphore for maxUploads
 
 	mu        sync.Mutex
 	files     map[string]*storedRelease // by URL and digest
@@ -49,8 +49,8 @@ func (s *Store) Send(ctx context.Context, h host.Writer, url, digest, path strin
 	if err != nil {
 		return fmt.Errorf("%s: %w", h.Name(), err)
 	}
-	// Take the slot of the host first, so that a host with many releases only takes one of the
-	// shared slots.
+	// Take the host's own slot first, so that a host that needs many releases occupies only one of the shared
+	// slots.
 	for _, place := range []chan struct{}{s.hostSlot(h.Name()), s.slots} {
 		select {
 		case place <- struct{}{}:

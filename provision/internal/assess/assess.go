@@ -14,20 +14,21 @@ import (
 type Result struct {
 	// Cluster is the inventory, with the cluster's current versions where the inventory sets none.
 	Cluster *inventory.Cluster
-	Scope   observed.Scope
-	State   *observed.State
+	Scope   observed.Scope  // the hosts that the command affects, and how
+	State   *observed.State // what was read from the hosts, the API and etcd
 	// Unreachable has the error of each host in scope that could not be probed.
 	Unreachable map[string]error
 
-	Kept          desired.Kept      // what the cluster keeps although the inventory does not list it
+	Kept          desired.Kept      // hosts and BGP passwords that stay although the inventory omits them
 	Joining       []identity.Joiner // masters that become etcd members
-	StaleLearners []etcd.Member     // learners to remove before a master joins
+	StaleLearners []etcd.Member     // etcd learners left by an interrupted run; removed before a master joins
 
 	Warnings []string
 	Unseen   []string // the warnings about parts of the cluster that could not be observed
 	Waiting  []string // the warnings about a pending upgrade
 
-	// Refusals and CannotPlan are set only with Request.Inspect.
+	// Refusals are the reasons why drover would not change the cluster. They and CannotPlan are set only with
+	// Request.Inspect; otherwise they are returned as errors.
 	Refusals   []Refusal
 	CannotPlan error // why the cluster cannot be compared with the inventory
 }
@@ -59,7 +60,7 @@ func Observation(r Request) (Result, error) {
 			a.Unreachable[h.Name] = why
 		}
 	}
-	if r.Scope.AnyState {
+	if r.Scope.AnyState { // the command works whatever state the cluster is in, so nothing is refused
 		a.warnOfCluster()
 		return a.Result, nil
 	}
@@ -72,17 +73,19 @@ func Observation(r Request) (Result, error) {
 	return a.Result, nil
 }
 
-// check determines the versions and the members, and returns the first reason to refuse.
+// check determines the component versions and the cluster's members, and returns the first reason to refuse
+// changes. When inspecting, a.refuse records such a reason and returns nil, so the checks continue.
 func (a *assessor) check(renderable func(Result) error) (err error) {
 	if a.Cluster, err = a.keptVersions(); err != nil {
 		return err
 	}
 	a.CannotPlan = renderable(a.Result)
+	// Refuse changes that drover cannot make to the hosts, such as that of an immutable setting.
 	if err := a.refuse(identity.Refused(a.Cluster, a.State.Probes)); err != nil {
 		return fleet.WithUnreachable(a.Unreachable, err)
 	}
-	// This error comes after the check above, so that the operator is not asked to add a version to the
-	// artifacts lock file that would then be refused.
+	// CannotPlan may ask the operator to pin a version in the artifacts lock file. It is returned after the check
+	// above, so that the operator does not do that for an inventory that is refused anyway.
 	if a.CannotPlan != nil && !a.inspect {
 		return a.CannotPlan
 	}

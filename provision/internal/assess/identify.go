@@ -15,6 +15,8 @@ import (
 // Settings that are invalid for the default versions (Cluster.Assumed) are errors if the cluster runs those
 // versions, and warnings otherwise.
 func (a *assessor) keptVersions() (*inventory.Cluster, error) {
+	// In disputed, an error is a tie between versions on the hosts that the inventory does not resolve. A warning
+	// is an upgrade that this command does not perform.
 	kept, disputed := versions.Keep(a.Cluster, a.State.Probes, versions.Command{Upgrades: a.Scope.Upgrades, SomeHosts: a.Scope.Partial(a.Cluster)})
 	if disputed.HasErrors() {
 		a.Cluster.Quote(disputed)
@@ -36,13 +38,16 @@ func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 // requireIdentity refuses the operation if it is unknown which cluster the hosts belong to, or if that
 // cluster's credentials are unavailable.
 func (a *assessor) requireIdentity() error {
+	// State.Err: the cluster could not be identified. State.KeysErr: its credentials could not be obtained.
 	err, unreached := a.State.Err, (*identity.UnreachedMastersError)(nil)
 	if err == nil && a.State.KeysErr == nil {
 		a.warnOfKeys()
 		return nil
 	}
 	a.CannotPlan = ErrNoKeys
-	if errors.As(err, &unreached) && len(identity.Foreign(a.Cluster, a.State.Probes)) > 0 { // the hosts of the other cluster are already refused
+	// If some hosts belong to another cluster (Foreign), that is already a refusal, so the unreachable masters are
+	// not reported as a second one.
+	if errors.As(err, &unreached) && len(identity.Foreign(a.Cluster, a.State.Probes)) > 0 {
 		return nil
 	}
 	if err = a.refuse(err); err != nil {
@@ -51,8 +56,9 @@ func (a *assessor) requireIdentity() error {
 	return a.refuse(a.State.KeysErr)
 }
 
-// RequireAPI returns an error if the command targets individual nodes but the cluster does not exist or its
-// API is unreachable.
+// RequireAPI returns an error if the command needs the Kubernetes API, but the cluster does not exist or its API is
+// unreachable. A command needs the API if it targets only some hosts (Partial) or removes hosts (Leaving), unless
+// it works in any state of the cluster (AnyState).
 func (r Result) RequireAPI() error {
 	switch {
 	case !r.Scope.Partial(r.Cluster) && len(r.Scope.Leaving) == 0, r.Scope.AnyState:

@@ -11,6 +11,10 @@ import (
 	"github.com/droverctl/drover/provision/internal/removal"
 )
 
+// This file decides which masters must join an existing etcd cluster, and whether a master can be replaced safely.
+// To replace a master is to give its name to a new machine. Scope.Replaced lists the hosts that the command
+// replaces, and Scope.Targets those that it brings in line with the inventory.
+
 // mayDiffer reports whether the machine found under this name may differ from the one that joined the cluster.
 // That is allowed if the run replaces or removes the host.
 func (a *assessor) mayDiffer(name string) bool { return a.Scope.Replaces(name) || a.Scope.Leaves(name) }
@@ -50,10 +54,11 @@ func (a *assessor) findJoiningMasters() error {
 	if len(a.Scope.Targets) == 0 || len(a.Scope.Replaced) > len(replaced) {
 		return nil
 	}
+	// There is nothing to do if every reachable master that stays is already a member.
 	if len(replaced) == 0 && identity.Members(a.Scope.Remaining(a.Cluster), a.State.Probes, a.State.Masters) {
 		return nil
 	}
-	members, err := a.State.Etcd.Members, a.State.Etcd.Disputed
+	members, err := a.State.Etcd.Members, a.State.Etcd.Disputed // Disputed: no quorum confirmed the list
 	if err != nil {
 		err = fmt.Errorf("etcd's members are not agreed on, so none can be added or taken away: %w", err)
 		if len(replaced) > 0 {
@@ -69,6 +74,7 @@ func (a *assessor) findJoiningMasters() error {
 	if err != nil {
 		return err
 	}
+	// Warn about a master that was to be replaced, but turns out to need no join.
 	for _, name := range replaced {
 		if !slices.ContainsFunc(joiners, func(j identity.Joiner) bool { return j.Name == name }) {
 			a.Warnings = append(a.Warnings, removal.NotReplaced(name, fmt.Sprintf("run `drover node remove %s` before, and `drover apply` then", name)))
@@ -81,6 +87,7 @@ func (a *assessor) findJoiningMasters() error {
 		}
 		a.Joining = append(a.Joining, one)
 	}
+	// Learners left by an interrupted run must go first: etcd accepts only one learner at a time.
 	a.StaleLearners = identity.StaleLearners(a.Cluster, members)
 	return nil
 }
@@ -96,7 +103,7 @@ func (a *assessor) emptyMasters() []string {
 // any. It fails if that machine is needed for the quorum or is still running.
 func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
 	one, status := j, a.State.Etcd.Status
-	if j.Former != nil {
+	if j.Former != nil { // the previous machine's etcd member must be removable without losing the quorum
 		if err := status.Removing(j.Former.ID); err != nil {
 			return one, quorumRefusal("replaced", j.Name, status, err)
 		}
@@ -108,6 +115,7 @@ func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
 	at := h.Address
 	node := identity.PreviousNode(a.State.Probes[j.Name], a.State.Node(j.Name))
 	unknown := a.State.API.Err != nil // the cause is reported in a warning
+	// Elsewhere means that the previous machine had another address, so it could still be running.
 	one.FormerNode, one.Elsewhere = node.UID, one.IsElsewhere(at, node)
 	switch {
 	case unknown && one.Elsewhere:
@@ -124,7 +132,8 @@ func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
 	return one, nil
 }
 
-// quorumRefusal explains why an etcd member cannot be removed, and how to fix that.
+// quorumRefusal explains why the named master's etcd member cannot be removed, and how to fix that. done is the
+// refused action as it appears in the message, such as "replaced".
 func quorumRefusal(done, name string, s etcd.Status, err error) error {
 	fix := fmt.Sprintf("bring back the members that do not answer; then it can be %s", done)
 	if s.Quorum().Voters == 1 {

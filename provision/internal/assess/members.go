@@ -34,17 +34,20 @@ func (a *assessor) discoverMembers() error {
 	if err := a.refuse(identity.Replaced(a.Cluster, state.Probes, inScope, a.mayDiffer)); err != nil {
 		return err
 	}
+	// bigips are missing from the inventory. kept are BIG-IPs whose BGP password is missing from it; that password
+	// stays.
 	bigips, kept := undeclaredPeerings(a.Cluster, state.API.Peers)
 	a.Kept = unlistedMembers(a.Cluster, state.Members, state.Probes, state.API.NodesErr != nil)
 	a.Kept.Passwords = kept
 	a.Kept.Members = a.staying(a.Kept.Members)
+	// Known has the address of every member, including those being removed.
 	for _, m := range state.Members {
 		a.Kept.Known = append(a.Kept.Known, m.Address)
 	}
 	if err := state.API.PeersErr; err != nil && state.API.NodesErr == nil {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("Calico's BGP peers could not be listed: %v", err))
 	}
-	if a.Scope.Partial(a.Cluster) { // the warnings below concern the whole cluster
+	if a.Scope.Partial(a.Cluster) { // only some hosts are targeted; the warnings below concern the whole cluster
 		return a.findJoiningMasters()
 	}
 	for _, m := range a.Kept.Members {

@@ -38,6 +38,7 @@ func (a *assessor) refuse(err error) error {
 	return nil
 }
 
+// refusalsOf converts err to refusals: one for each blocking diagnostic in it, or a single one for any other error.
 func refusalsOf(err error) []Refusal {
 	var problems diag.Problems
 	if !errors.As(err, &problems) {

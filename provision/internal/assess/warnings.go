@@ -10,7 +10,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 )
 
-// warnOfCluster turns failures to observe the cluster into warnings.
+// warnOfCluster turns failures to observe the cluster into warnings: it could not be identified (State.Err), its
+// credentials could not be obtained (State.KeysErr), or its API did not answer.
 func (a *assessor) warnOfCluster() {
 	if err := cmp.Or(a.State.Err, a.State.KeysErr); err != nil {
 		a.Warnings = append(a.Warnings, err.Error())
@@ -19,7 +20,8 @@ func (a *assessor) warnOfCluster() {
 	a.warnOfAPI()
 }
 
-// warnOfKeys warns if private keys had to be read because the master could not sign a client certificate.
+// warnOfKeys warns if drover had to read the cluster's private keys from a master. Normally the master signs
+// drover's client certificate itself, and the keys stay there.
 func (a *assessor) warnOfKeys() {
 	if why := a.State.KeysRead; why != nil {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("the cluster's private keys had to be read, because %v", why))
@@ -33,7 +35,9 @@ func (a *assessor) warnOfAPI() {
 	}
 }
 
-// warnOfExcluded warns about nodes that an unfinished removal left out of service, unless this run removes them.
+// warnOfExcluded warns about nodes that an unfinished removal left out of service: cordoned, or no longer
+// announcing Service addresses (Member.Excluded says which). It skips nodes that this run removes or replaces and,
+// if the run targets only some hosts, the other nodes.
 func (a *assessor) warnOfExcluded() {
 	if a.State.Phase != identity.Existing {
 		return
@@ -66,6 +70,8 @@ func (a *assessor) warnOfNotReset() {
 	if err := a.State.Runs.Err; err != nil {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("cannot check the history for removed machines with the name of a joining host: %v", err))
 	}
+	// The run history lists the machines that were removed and not reset since. If the machine ID is that of the
+	// joining host, the same machine is returning, which is harmless.
 	removed := history.Unreset(a.State.Runs.All)
 	for _, h := range joins {
 		for _, r := range removed {

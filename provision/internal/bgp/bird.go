@@ -14,12 +14,13 @@ import (
 var (
 	birdName   = regexp.MustCompile(`^(?:Mesh|Global|Node)_(\d+_\d+_\d+_\d+)(?:_port_\d+)?$`)
 	birdHeader = []string{"name", "proto", "table", "state", "since", "info"}
-	birdCode   = regexp.MustCompile(`^\d{4}[- ]`)
+	birdCode   = regexp.MustCompile(`^\d{4}[- ]`) // the reply code that starts a line on the socket
 	birdRoutes = regexp.MustCompile(`^Routes:\s+(\d+) imported,(?: \d+ filtered,)? (\d+) exported`)
 )
 
-// ParseBIRD parses the output of "show protocols" and "show protocols all" on a node, from birdcl
-// or from the socket. Protocols other than Calico's BGP sessions are left out.
+// ParseBIRD parses the output of "show protocols" and "show protocols all" from BIRD, Calico's BGP daemon on a
+// node. The text may come from birdcl or from BIRD's socket. Protocols other than Calico's BGP sessions are left
+// out.
 func ParseBIRD(text string) ([]Session, error) {
 	var out []Session
 	header, row := false, false // row: the next lines belong to the last session
@@ -52,6 +53,7 @@ func ParseBIRD(text string) ([]Session, error) {
 	return out, nil
 }
 
+// birdRow parses a row with the columns in birdHeader. It returns false if the row is not a BGP session of Calico.
 func birdRow(words []string) (Session, bool, error) {
 	m := birdName.FindStringSubmatch(words[0])
 	if m == nil || words[1] != "BGP" {
@@ -72,6 +74,7 @@ func birdRow(words []string) (Session, bool, error) {
 	return s, true, nil
 }
 
+// birdDetail reads the peer's AS number or the route counts from one of the detail lines below a row.
 func (s *Session) birdDetail(line string) {
 	if rest, ok := strings.CutPrefix(line, "Neighbor AS:"); ok {
 		if as, err := strconv.ParseUint(strings.TrimSpace(rest), 10, 32); err == nil {

@@ -40,12 +40,12 @@ func Delta(text string, want Peering) ([]string, error) {
 	if err := checkOwner(have, want); err != nil {
 		return nil, err
 	}
-	var inside []string
-	if have.as == 0 {
+	var inside []string // the commands within "router bgp"
+	if have.as == 0 {   // no BGP process yet
 		inside = append(inside, "bgp router-id "+want.RouterID.String())
 	}
 	inside = append(inside, processSettings(have, want)...)
-	var filter filter
+	var filter filter // the prefix list that limits which routes the BIG-IP accepts from the hosts
 	if unknown, _ := groupMembers(have, want); len(unknown) > 0 && have.owner(want.Group()) != want.UID {
 		want.UID = "" // the group has unknown members, so do not mark it as this cluster's yet
 	} else {
@@ -56,7 +56,7 @@ func Delta(text string, want Peering) ([]string, error) {
 	inside = append(inside, members(have, want)...)
 
 	var out []string
-	if max(want.LocalAS, want.ClusterAS) > 65535 && !have.extended {
+	if max(want.LocalAS, want.ClusterAS) > 65535 && !have.extended { // four-byte AS numbers must be enabled
 		out = append(out, "bgp extended-asn-cap")
 	}
 	out = append(out, filter.list...)
@@ -136,6 +136,8 @@ func groupSettings(have running, want Peering) []string {
 	return append(out, password(have, want)...)
 }
 
+// password returns the command that sets or removes the peer-group's password, if one is needed. Unless want.Reveal
+// is set, a comment ("!") takes the place of a command that would show the password.
 func password(have running, want Peering) []string {
 	key := []string{"neighbor", want.Group(), "password"}
 	rest, ok := have.values(key...)
@@ -154,8 +156,10 @@ func password(have running, want Peering) []string {
 	return []string{strings.Join(append(key, want.Password.Reveal()), " ")}
 }
 
-// members returns the lines that add and remove neighbors. Removing a neighbor from the group deletes it,
-// because its AS number comes from the group. Neighbors outside the group are not affected.
+// members returns the lines that add and remove neighbors. Removing a neighbor from the group deletes it, because
+// its AS number comes from the group. Neighbors outside the group are not affected. A cluster member that the
+// inventory omits (Kept) is not added if it is already a neighbor of any kind. Nothing is removed if the cluster's
+// members could not be read (want.Keep).
 func members(have running, want Peering) []string {
 	wanted := map[string]bool{}
 	var add, remove []string

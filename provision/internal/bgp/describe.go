@@ -25,6 +25,8 @@ func Describe(lines []string) string {
 	return strings.Join(parts, "; ")
 }
 
+// Patterns for the commands in a summary from Describe: creating a peer-group, changing a setting that resets its
+// sessions, and a neighbor's membership in a group.
 var (
 	createsGroup = regexp.MustCompile(`neighbor \S+ peer-group(,|$)`)
 	resetsGroup  = regexp.MustCompile(`neighbor \S+ (password|remote-as)\b`)

@@ -29,8 +29,8 @@ type entry struct {
 	text   string // the line as ZebOS shows it, without the name of the list
 }
 
-// listName returns the name of the cluster's prefix list. It starts with "drover-", because an administrator
-// may already have named a list after the group.
+// listName returns the name of the cluster's prefix list. It starts with "drover-", because an administrator may
+// already have named a list after the peer-group.
 func (p Peering) listName() string { return "drover-" + p.Group() }
 
 // reference returns the line that applies the list to all hosts of the cluster.
@@ -111,8 +111,8 @@ func (r running) foreignRoutes(p Peering) []netip.Prefix {
 	return found
 }
 
-// allSessionsUp reports whether all members of the group have a session. Otherwise their routes are
-// unknown.
+// allSessionsUp reports whether all members of the cluster's peer-group have an established session. The routes of
+// a member without one are unknown.
 func (r running) allSessionsUp(p Peering) bool {
 	for address, group := range r.groupOf {
 		if group == p.Group() && !slices.ContainsFunc(p.live.sessions, func(s Session) bool { return s.Up() && s.Peer.String() == address }) {
@@ -122,19 +122,22 @@ func (r running) allSessionsUp(p Peering) bool {
 	return true
 }
 
-// filter has the lines for the cluster's prefix list and for the reference to it.
+// filter holds the commands that bring the cluster's prefix list up to date.
 type filter struct {
-	list      []string
-	reference []string
-	without   string // why there is no filter, and how to change that
+	list      []string // commands that add and remove entries
+	reference []string // the command that applies the list to the peer-group, if that is missing
+	without   string   // why there is no filter, and how to change that
 }
 
+// filterOf compares the BIG-IP's running configuration with the wanted peering, and returns the commands for the
+// prefix list. It returns none if applying the list could reject a route that is in use.
 func filterOf(have running, want Peering) filter {
 	name := want.listName()
-	refers := have.refers(name, want.reference())
+	refers := have.refers(name, want.reference()) // the peer-group already uses the list
 	if !refers && have.hasOtherFilter(want.Group()) {
 		return filter{} // keep the filter that an administrator has configured
 	}
+	// whole: all of the hosts' routes are visible. beside: routes via the hosts to networks outside the cluster.
 	whole, beside := have.allSessionsUp(want), have.foreignRoutes(want)
 	if !refers && !whole {
 		return filter{} // wait for a run in which all routes are visible
@@ -162,6 +165,8 @@ func filterOf(have running, want Peering) filter {
 		}
 		f.list = append(f.list, fmt.Sprintf("ip prefix-list %s seq %d permit %s", name, seq, s))
 	}
+	// Remove entries that drover did not make, unless the list has other users. A permit entry is removed only if
+	// no route can depend on it.
 	for _, e := range others {
 		if !have.listUsedByOthers(want) && (!e.permit || whole && len(beside) == 0) {
 			f.list = append(f.list, fmt.Sprintf("no ip prefix-list %s %s", name, e.text))
@@ -173,6 +178,7 @@ func filterOf(have running, want Peering) filter {
 	return f
 }
 
+// refers reports whether the configuration has line, a statement that uses the named prefix list.
 func (r running) refers(list, line string) bool {
 	return slices.ContainsFunc(r.users[list], func(words []string) bool { return strings.Join(words, " ") == line })
 }
@@ -202,6 +208,7 @@ func Unfiltered(text string, want Peering) string {
 	return filterOf(have, want).without
 }
 
+// unfiltered returns the warning that no filter is installed, because it would reject the routes in beside.
 func (p Peering) unfiltered(beside []netip.Prefix) string {
 	var to []string
 	for _, r := range beside {

@@ -8,6 +8,7 @@ import (
 	"strings"
 )
 
+// The lines of "show ip bgp neighbors" that ParseNeighbors reads.
 var (
 	neighborLine = regexp.MustCompile(`^BGP neighbor is ([0-9a-fA-F.:]+), +remote AS (\d+)`)
 	groupLine    = regexp.MustCompile(`^\s*Member of peer-group (\S+) for session parameters`)
@@ -17,8 +18,8 @@ var (
 	familyLine   = regexp.MustCompile(`^\s*For address family: (.+)`)
 )
 
-// ParseNeighbors parses "show ip bgp neighbors". Unlike the summary, it contains the peer-group and
-// why a session went down.
+// ParseNeighbors parses a BIG-IP's output of "show ip bgp neighbors". Unlike "show ip bgp summary", it contains
+// each session's peer-group and why the session went down.
 func ParseNeighbors(text string) ([]Session, error) {
 	if err := imishError(text); err != nil {
 		return nil, err
@@ -57,6 +58,8 @@ func ParseNeighbors(text string) ([]Session, error) {
 	return out, nil
 }
 
+// detail updates s from one line of its neighbor's paragraph. ipv4 is false in the part about another address
+// family, whose prefixes are not counted.
 func (s *Session) detail(line string, ipv4 bool) {
 	if m := groupLine.FindStringSubmatch(line); m != nil {
 		s.Name = m[1]

@@ -8,6 +8,9 @@ import (
 	"strings"
 )
 
+// This file decides whether a BGP peer-group on a BIG-IP belongs to this cluster. The group is named after the
+// cluster, and drover must not change one that another cluster of the same name uses.
+
 // ownerMark is the start of the description of a peer-group that drover created. The UID of the cluster
 // follows, because two clusters may have the same name.
 const ownerMark = "drover cluster"
@@ -26,10 +29,10 @@ func (r running) owner(group string) string {
 // cluster.
 type ForeignGroupError struct {
 	BigIP, Group string
-	AS           uint64 // of the BGP process
-	UID          string // of this cluster; empty if it has none yet
-	Owner        string // the UID in the group's description; empty if there is none
-	Unknown      []string
+	AS           uint64   // of the BGP process
+	UID          string   // of this cluster; empty if it has none yet
+	Owner        string   // the UID in the group's description; empty if there is none
+	Unknown      []string // addresses in the group that are not hosts of this cluster
 }
 
 func (e *ForeignGroupError) Error() string {
@@ -54,12 +57,15 @@ func checkOwner(have running, want Peering) error {
 		return nil
 	}
 	unknown, known := groupMembers(have, want)
+	// With want.Keep, the cluster's members could not be read, so the unknown neighbors may be among them. One
+	// known neighbor is then enough for a group without an owner.
 	if len(unknown) == 0 || owner == "" && want.Keep && known > 0 {
 		return nil
 	}
 	return &ForeignGroupError{BigIP: want.BigIP, Group: g, AS: have.as, UID: want.UID, Owner: owner, Unknown: unknown}
 }
 
+// knows reports whether address belongs to a host of the cluster, including one that is being removed.
 func (p Peering) knows(address string) bool {
 	a, err := netip.ParseAddr(address)
 	return err == nil && (slices.Contains(p.Known, a) || slices.ContainsFunc(p.Neighbors, func(n Neighbor) bool { return n.Address == a }))

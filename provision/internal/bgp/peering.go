@@ -10,20 +10,20 @@ import (
 
 // Peering is the BGP peering of a cluster with one BIG-IP.
 type Peering struct {
-	Cluster     string
-	BigIP       string
+	Cluster     string     // name of the cluster
+	BigIP       string     // name of the BIG-IP
 	RouterID    netip.Addr // the peer address of the BIG-IP, as the nodes use it
 	LocalAS     uint32     // of the BIG-IP
 	ClusterAS   uint32     // the same as LocalAS for iBGP
 	PodCIDR     netip.Prefix
 	ServiceCIDR netip.Prefix
-	BlockSize   int
+	BlockSize   int // prefix length of the blocks of PodCIDR that Calico assigns to hosts
 	Auth
 	// Neighbors are the hosts of the inventory, and other members of the cluster, which keep their
 	// sessions.
 	Neighbors []Neighbor
-	// UID distinguishes clusters with the same name. It is empty if it is unknown, or must not be
-	// written.
+	// UID distinguishes clusters with the same name. It is written into the description of the peer-group. It is
+	// empty if it is unknown, or if the group must not be marked as this cluster's.
 	UID string
 	Pruning
 	live liveState
@@ -87,14 +87,14 @@ func New(c *inventory.Cluster, b inventory.BigIP) Peering {
 // Calico's own is 240 seconds; BGP uses the lower one. With graceful restart, routes survive a
 // restart of calico-node.
 const (
-	keepalive   = 3
+	keepalive   = 3 // seconds, as are hold and restartTime
 	hold        = 10
 	restartTime = 120
 	maxPaths    = 8 // number of nodes that share a service address; a BIG-IP supports 64
 )
 
-// Group returns the name of the peer-group. It has a prefix if the name consists of digits, which
-// ZebOS would interpret differently.
+// Group returns the name of the cluster's BGP peer-group: the name of the cluster. A name of only digits and dots
+// gets a prefix, because ZebOS, the BIG-IP's routing software, would not read it as a name.
 func (p Peering) Group() string {
 	if strings.Trim(p.Cluster, "0123456789.") == "" {
 		return "cluster-" + p.Cluster

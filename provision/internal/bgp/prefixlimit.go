@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Crowded returns a finding for each host from which a BIG-IP receives more prefixes than
-// MaxPrefix.
+// Crowded returns a finding for each host from which a BIG-IP receives more BGP prefixes than the cluster should
+// need (want.MaxPrefix). sessions are those that the BIG-IP reports.
 func Crowded(want Peering, sessions []Session) []Finding {
 	var found []Finding
 	for _, s := range sessions {
@@ -28,7 +28,7 @@ func CrowdedByHand(want Peering, hosts map[string][]Session) []Finding {
 	var sessions []Session
 	for _, n := range want.Neighbors {
 		for _, s := range hosts[n.Name] {
-			if s.Peer == want.RouterID && s.Up() {
+			if s.Peer == want.RouterID && s.Up() { // RouterID is the BIG-IP's address
 				sessions = append(sessions, Session{Peer: n.Address, Prefixes: s.Announced})
 			}
 		}

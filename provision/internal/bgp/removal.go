@@ -14,7 +14,7 @@ func Removal(text string, p Peering) ([]string, error) {
 	if err := checkOwner(have, p); err != nil {
 		return nil, err
 	}
-	var inside []string
+	var inside []string // the commands within "router bgp"
 	for _, a := range slices.SortedFunc(maps.Keys(have.groupOf), compareAddrs) {
 		if have.groupOf[a] == p.Group() {
 			inside = append(inside, fmt.Sprintf(" no neighbor %s peer-group %s", a, p.Group()))
@@ -35,8 +35,9 @@ func Removal(text string, p Peering) ([]string, error) {
 	return append(inside, "no ip prefix-list "+p.listName()), nil
 }
 
-// canRemoveList reports whether the prefix list can be removed: it belongs to the cluster, and no other
-// neighbor refers to it. ZebOS rejects all routes of a neighbor whose list does not exist.
+// canRemoveList reports whether the cluster's prefix list exists and can be removed. It must belong to the cluster:
+// the cluster's peer-group uses it, or it has only drover's entries. And nothing else may refer to it, because
+// ZebOS, the BIG-IP's routing software, rejects all routes of a neighbor whose list does not exist.
 func (r running) canRemoveList(p Peering) bool {
 	name := p.listName()
 	if len(r.lists[name]) == 0 || !r.refers(name, p.reference()) && len(r.foreignEntries(p)) > 0 {

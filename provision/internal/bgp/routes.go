@@ -14,8 +14,8 @@ var (
 	parentheses = regexp.MustCompile(`\([^)]*\)`)
 )
 
-// ParseRoutes parses "show ip route bgp", or the BGP routes in "show ip route". A route with
-// several next hops, or with a long line, continues on the next lines.
+// ParseRoutes parses a BIG-IP's output of "show ip route bgp", or the BGP routes in that of "show ip route". A
+// route with several next hops, or with a long line, continues on the next lines.
 func ParseRoutes(text string) ([]Route, error) {
 	if err := imishError(text); err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func ParseRoutes(text string) ([]Route, error) {
 	return out, nil
 }
 
-// isLegend reports whether a line is part of the legend.
+// isLegend reports whether a line is part of the explanatory text around the routing table.
 func isLegend(words []string) bool {
 	for _, s := range []string{"Codes:", "Gateway of last resort", "IP Route Table for"} {
 		if strings.HasPrefix(strings.Join(words, " "), s) {
@@ -62,7 +62,7 @@ func isLegend(words []string) bool {
 	return false
 }
 
-// rowPrefix returns the prefix after the codes, such as "B", "B*" and "B   *>".
+// rowPrefix returns a route's destination, which follows codes such as "B", "B*" or "B *>" in its row.
 func rowPrefix(words []string) (netip.Prefix, bool) {
 	for _, w := range words[:min(len(words), 4)] {
 		if p, err := netip.ParsePrefix(w); err == nil {

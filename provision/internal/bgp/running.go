@@ -9,13 +9,13 @@ import (
 
 // running has the relevant parts of a BIG-IP's "show running-config".
 type running struct {
-	as        uint64 // of the BGP process; 0 if there is none
-	extended  bool   // bgp extended-asn-cap
-	encrypted bool   // passwords are shown encrypted
-	block     [][]string
-	groupOf   map[string]string // neighbor's address → its peer-group
-	known     map[string]bool   // names and addresses that occur in any neighbor line
-	lists     map[string][]entry
+	as        uint64                // of the BGP process; 0 if there is none
+	extended  bool                  // bgp extended-asn-cap: four-byte AS numbers are enabled
+	encrypted bool                  // passwords are shown encrypted
+	block     [][]string            // the lines within "router bgp", split into words
+	groupOf   map[string]string     // neighbor's address → its peer-group
+	known     map[string]bool       // names and addresses that occur in any neighbor line
+	lists     map[string][]entry    // prefix list → its entries
 	users     map[string][][]string // prefix list → the lines that refer to it
 }
 
@@ -23,7 +23,7 @@ type running struct {
 // BGP block is taken to end at an unindented "!" or at a statement that is only valid at the top level.
 func parseRunning(text string) running {
 	r := running{groupOf: map[string]string{}, known: map[string]bool{}, lists: map[string][]entry{}, users: map[string][][]string{}}
-	in, family := false, false
+	in, family := false, false // within "router bgp"; within one of its address-family sections
 	for line := range strings.Lines(text) {
 		words := strings.Fields(line)
 		if i := slices.Index(words, "prefix-list"); i > 1 && i+1 < len(words) {
@@ -54,6 +54,7 @@ func parseRunning(text string) running {
 	return r
 }
 
+// topLevel reports whether a statement is valid only outside of "router bgp".
 func topLevel(words []string) bool {
 	switch words[0] {
 	case "router", "route-map", "access-list", "ip", "ipv6", "interface", "line", "end", "log", "service", "hostname":
@@ -64,6 +65,7 @@ func topLevel(words []string) bool {
 	return len(words) == 2 && words[0] == "bgp" && words[1] == "extended-asn-cap"
 }
 
+// global records a top-level statement.
 func (r *running) global(words []string) {
 	if len(words) > 4 && words[0] == "ip" && words[1] == "prefix-list" && words[3] != "description" {
 		r.lists[words[2]] = append(r.lists[words[2]], readEntry(words[3:]))
@@ -76,6 +78,7 @@ func (r *running) global(words []string) {
 	}
 }
 
+// add records a statement within "router bgp".
 func (r *running) add(words []string) {
 	r.block = append(r.block, words)
 	if len(words) < 3 || words[0] != "neighbor" {
@@ -87,8 +90,8 @@ func (r *running) add(words []string) {
 	}
 }
 
-// values returns the rest of the first line that starts with key. ok is false if there is no such
-// line.
+// values returns the remaining words of the first line within "router bgp" that starts with key. ok is false if
+// there is no such line.
 func (r *running) values(key ...string) (rest []string, ok bool) {
 	for _, words := range r.block {
 		if len(words) >= len(key) && strings.Join(words[:len(key)], " ") == strings.Join(key, " ") {

@@ -14,7 +14,7 @@ type Session struct {
 	State     State
 	Uptime    string // as printed: a duration or a point in time
 	Prefixes  int    // received and accepted
-	Announced int    // number of prefixes sent; only reported by BIRD
+	Announced int    // number of prefixes sent; only reported by BIRD, Calico's BGP daemon
 	Name      string // on a node, the name of BIRD's protocol; on a BIG-IP, the peer-group
 	Reason    string // why it is not established, if reported
 }

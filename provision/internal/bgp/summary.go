@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// ParseSummary parses "show ip bgp summary".
+// ParseSummary parses a BIG-IP's output of "show ip bgp summary" into one Session for each neighbor.
 //
 // Columns are recognized by their order, because long numbers shift them, and a long address has
 // its own line. Up/Down is empty for a session that was never established.

@@ -32,8 +32,8 @@ type Finding struct {
 	Text   string
 }
 
-// Verify compares a BIG-IP's sessions and routes with the peering. Without findings, all sessions
-// are established, each block is routed to its own host only, services are routed to hosts that may
+// Verify compares a BIG-IP's BGP sessions and routes with the wanted peering. Without findings, all sessions are
+// established, each block of pod addresses is routed to its own host only, services are routed to hosts that may
 // announce them, and no host announces too many prefixes.
 func Verify(want Peering, sessions []Session, routes []Route) []Finding {
 	v := verifier{want: want, host: map[netip.Addr]Neighbor{}, route: map[netip.Prefix]Route{}}
@@ -51,6 +51,7 @@ func Verify(want Peering, sessions []Session, routes []Route) []Finding {
 	return append(v.found, Crowded(want, sessions)...)
 }
 
+// verifier collects the findings of Verify.
 type verifier struct {
 	want  Peering
 	host  map[netip.Addr]Neighbor
@@ -62,6 +63,8 @@ func (v *verifier) add(k Kind, host string, p netip.Prefix, format string, args 
 	v.found = append(v.found, Finding{k, host, p, fmt.Sprintf(format, args...)})
 }
 
+// sessions checks that each required host has an established session with the cluster's AS number. A host is
+// required if it is in the inventory and reachable.
 func (v *verifier) sessions(list []Session) {
 	for _, n := range v.want.required() {
 		i := slices.IndexFunc(list, func(s Session) bool { return s.Peer == n.Address })
@@ -83,9 +86,11 @@ func (v *verifier) sessions(list []Session) {
 	}
 }
 
+// blocks checks that each required host's blocks of pod addresses are routed to that host alone.
 func (v *verifier) blocks() {
 	for _, n := range v.want.required() {
-		if len(n.Blocks) == 0 && n.Services { // masters rarely run pods from the pool
+		// Only workers (n.Services) must have a block: masters rarely run pods that need one.
+		if len(n.Blocks) == 0 && n.Services {
 			v.add(NoBlock, n.Name, netip.Prefix{}, "it has no block of %s yet", v.want.PodCIDR)
 		}
 		for _, b := range n.Blocks {
@@ -100,6 +105,7 @@ func (v *verifier) blocks() {
 	}
 }
 
+// services checks that the service network is routed via all workers, up to the BIG-IP's limit of maxPaths.
 func (v *verifier) services() {
 	cidr := v.want.ServiceCIDR
 	able := 0
@@ -175,6 +181,7 @@ func (v *verifier) names(hops []netip.Addr) string {
 	return cmp.Or(strings.Join(out, " and "), "no host")
 }
 
+// within reports whether p is equal to outer or lies inside it.
 func within(p, outer netip.Prefix) bool {
 	return outer.IsValid() && outer.Overlaps(p) && p.Bits() >= outer.Bits()
 }

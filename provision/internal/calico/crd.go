@@ -4,9 +4,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// fourByteAS widens asNumber in the CRDs from int32 to int64. With int32, the API server refuses
-// the upper half of the AS numbers, including the private range of RFC 6996 (4200000000 and up).
-// Calico itself supports 32 unsigned bits.
+// fourByteAS widens spec.asNumber from int32 to int64 in those CRDs of Calico's manifest that have these plural
+// names. With int32, the API server refuses the upper half of the BGP AS numbers, including the private range of
+// RFC 6996 (4200000000 and up). Calico itself supports 32 unsigned bits.
 func (p *patcher) fourByteAS(plurals ...string) {
 	for _, plural := range plurals {
 		name := plural + ".crd.projectcalico.org"
@@ -20,6 +20,7 @@ func (p *patcher) fourByteAS(plurals ...string) {
 	}
 }
 
+// widen sets the format of spec.asNumber to int64 in all versions of a CRD, and reports whether any has the field.
 func widen(crd *unstructured.Unstructured) bool {
 	versions, _, _ := unstructured.NestedSlice(crd.Object, "spec", "versions")
 	found := false

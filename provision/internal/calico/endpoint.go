@@ -7,26 +7,25 @@ import (
 	"strings"
 )
 
-// endpoint is the address of the API for Calico's pods on the host network.
+// endpoint is the address at which Calico's pods on the host network reach the Kubernetes API.
 //
-// They must not use the kubernetes Service. It only works after kube-proxy has read it, so that
-// kube-proxy, the CNI plugin and the readiness of nodes would wait for each other, again after
-// every reboot. Therefore KUBERNETES_SERVICE_HOST and _PORT, which client-go and install-cni read,
-// are set to the address that the kubelet uses: the endpoint of the inventory, or the host's own
-// load balancer.
+// These pods must not use the "kubernetes" Service, which works only after kube-proxy has read it from the API.
+// kube-proxy, the CNI plugin and the readiness of nodes would then wait for each other, again after every
+// reboot. So drover sets KUBERNETES_SERVICE_HOST and _PORT, which client-go and install-cni read, to the address
+// that the kubelet uses: the inventory's API endpoint, or the host's own load balancer.
 //
-// They are set as variables of the containers, not through the ConfigMap
-// kubernetes-services-endpoint of the manifest. That one is optional: a pod that starts before it
-// exists silently uses the Service. It is only read when a pod starts, so that a new endpoint would
-// not reach running pods. And nothing shows when it is missing. A changed variable of the DaemonSet
-// causes a rollout, and takes precedence over both.
+// The variables are set on the containers, not through the manifest's ConfigMap kubernetes-services-endpoint.
+// That ConfigMap is optional: a pod that starts before it exists silently uses the Service. It is also read only
+// when a pod starts, so a new endpoint would not reach running pods. A changed variable in the DaemonSet causes
+// a rollout, and takes precedence over both the ConfigMap and the Service.
 //
-// calico-kube-controllers uses the Service: it has its own network namespace, without the host's
-// load balancer.
+// calico-kube-controllers does use the Service: it has its own network namespace, from which the host's load
+// balancer cannot be reached.
 type endpoint struct {
 	host, port string
 }
 
+// parseEndpoint parses host:port.
 func parseEndpoint(s string) (endpoint, error) {
 	i := strings.LastIndexByte(s, ':')
 	if i < 0 {
@@ -42,6 +41,7 @@ func parseEndpoint(s string) (endpoint, error) {
 	return e, nil
 }
 
+// env returns the environment variables that point a container at the endpoint.
 func (e endpoint) env() []variable {
 	return []variable{
 		{name: "KUBERNETES_SERVICE_HOST", value: e.host},

@@ -15,6 +15,8 @@ type container struct {
 	c *corev1.Container
 }
 
+// container returns the named container of list. If it is missing, an error is recorded and the methods of the
+// result do nothing.
 func (p *patcher) container(list []corev1.Container, name string) container {
 	for i := range list {
 		if list[i].Name == name {
@@ -44,8 +46,8 @@ func nodeEnv() []variable {
 	}
 }
 
-// felixEnv returns settings of Felix as variables. They take precedence over a FelixConfiguration,
-// which Calico partly writes itself.
+// felixEnv returns settings of Felix, Calico's agent on each node, as environment variables. Those take precedence
+// over the FelixConfiguration object, which Calico partly writes itself.
 func felixEnv(settings map[string]string) []variable {
 	var out []variable
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
@@ -73,12 +75,14 @@ func (c container) set(vars ...variable) {
 	}
 }
 
+// index returns the position of a variable in the container's environment, or -1.
 func (c container) index(name string) int {
 	return slices.IndexFunc(c.c.Env, func(e corev1.EnvVar) bool {
 		return e.Name == name || strings.HasPrefix(name, "FELIX_") && strings.EqualFold(e.Name, name)
 	})
 }
 
+// mustHave records an error unless the container sets the variable to this value.
 func (c container) mustHave(name, value string) {
 	if c.c == nil {
 		return

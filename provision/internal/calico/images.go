@@ -6,8 +6,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// Images returns the images of the manifest's workloads, sorted and without duplicates. A mirror
-// must have them.
+// Images returns the container images in objs, the objects of Calico's manifest, sorted and without duplicates. A
+// registry mirror must have them.
 func Images(objs []*unstructured.Unstructured) []string {
 	var out []string
 	eachImage(objs, func(ref string) string {
@@ -18,6 +18,7 @@ func Images(objs []*unstructured.Unstructured) []string {
 	return slices.Compact(out)
 }
 
+// images replaces each image reference in the manifest by name(ref). If name is nil, they stay as they are.
 func (p *patcher) images(name func(ref string) string) {
 	if name == nil {
 		return
@@ -32,6 +33,7 @@ func (p *patcher) images(name func(ref string) string) {
 	}
 }
 
+// eachImage replaces the image of each container and init container in the pod templates of objs by change(ref).
 func eachImage(objs []*unstructured.Unstructured, change func(ref string) string) {
 	for _, obj := range objs {
 		for _, field := range []string{"initContainers", "containers"} {

@@ -76,7 +76,7 @@ func (p *patcher) decode(obj *unstructured.Unstructured, into any) bool {
 	return err == nil
 }
 
-// encode converts the typed object back.
+// encode is the reverse of decode: it replaces the content of obj with that of typed.
 func (p *patcher) encode(typed any, obj *unstructured.Unstructured) {
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(typed)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Network is what the inventory says about addresses and routes.
+// Network holds the inventory's address and BGP settings, from which Calico's configuration objects are made.
 type Network struct {
 	ASNumber    uint32 // of the cluster
 	PodCIDR     netip.Prefix
@@ -31,8 +31,8 @@ type Peer struct {
 	Name     string
 	Address  netip.Addr
 	ASNumber uint32 // the same as the cluster's for iBGP
-	// Accept are the prefixes that nodes accept from it, including longer ones within them.
-	// Prefixes of pods and services are never accepted.
+	// Accept lists the prefixes that nodes accept from the BIG-IP, including longer ones within them. Prefixes of
+	// pods and services are never accepted.
 	Accept   []netip.Prefix
 	Password inventory.Secret
 }
@@ -83,9 +83,9 @@ func (n Network) check() error {
 	return errors.Join(errs...)
 }
 
-// CheckPassword refuses passwords that one of the two ends does not support. The kernel's TCP MD5
-// keys have at most 80 bytes, BIRD's configuration cannot escape quotes, and ZebOS only accepts a
-// single word. The error does not contain the password.
+// CheckPassword refuses BGP passwords that the nodes or the BIG-IP do not support. The kernel's TCP MD5 keys have
+// at most 80 bytes, the configuration of BIRD (on the nodes) cannot escape quotes, and ZebOS (on the BIG-IP) only
+// accepts a single word. The error does not contain the password.
 func CheckPassword(s inventory.Secret) error {
 	if !s.IsSet() {
 		return nil

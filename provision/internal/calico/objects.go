@@ -66,6 +66,8 @@ func ipam(n Network) *unstructured.Unstructured {
 	return obj
 }
 
+// bgp returns the BGPConfiguration. It makes nodes announce the service network, and enables the full mesh unless
+// there are route reflectors.
 func bgp(n Network) *unstructured.Unstructured {
 	as := numorstring.ASNumber(n.ASNumber)
 	mesh := len(n.RouteReflectors) == 0
@@ -77,9 +79,9 @@ func bgp(n Network) *unstructured.Unstructured {
 	})
 }
 
-// custom creates an object as it is stored, from the spec of the API's type. Only the name is set
-// in the metadata: ToUnstructured of a whole object would write a null creationTimestamp, which
-// always differs from the API server's.
+// custom returns a custom resource of the group crd.projectcalico.org, labeled as drover's. spec is the spec type
+// from Calico's Go API. Only the spec is converted: ToUnstructured of a whole object would write a null
+// creationTimestamp, which always differs from the API server's.
 func custom(kind, name string, spec any) *unstructured.Unstructured {
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&holder{spec})
 	must(err)
@@ -91,6 +93,7 @@ func custom(kind, name string, spec any) *unstructured.Unstructured {
 	return obj
 }
 
+// holder wraps a spec, so that it is converted to the field "spec".
 type holder struct {
 	Spec any `json:"spec"`
 }

@@ -20,7 +20,7 @@ type Options struct {
 	Endpoint string
 	// MTU is the MTU of the pods' interfaces. 0 lets Calico determine it from the host.
 	MTU int
-	// Felix are settings of Felix by their names in Calico's reference, such as
+	// Felix holds settings of Felix, Calico's agent on each node, by their names in Calico's reference, such as
 	// "DebugSkipCTLBCleanup".
 	Felix map[string]string
 	// NodeResources are the resources of the calico-node container. If empty, those of the release
@@ -34,7 +34,7 @@ const LocalEndpoint = "127.0.0.1:16443"
 
 const namespace = "kube-system"
 
-// Patch returns the objects of the release manifest, in order, with drover's changes. The error
+// Patch returns the objects of Calico's release manifest (calico.yaml), in order, with drover's changes. The error
 // lists everything that could not be changed.
 func Patch(manifest []byte, o Options) ([]*unstructured.Unstructured, error) {
 	objs, err := Split(manifest)
@@ -54,7 +54,7 @@ func Patch(manifest []byte, o Options) ([]*unstructured.Unstructured, error) {
 		return nil, err
 	}
 	for _, obj := range objs {
-		own(obj)
+		own(obj) // label it as managed by drover
 	}
 	return objs, nil
 }

@@ -42,9 +42,9 @@ func BigIPOf(peer *unstructured.Unstructured) string {
 	return name
 }
 
-// peer returns the BGPPeer of all hosts with one BIG-IP. Masters are included, because pods run
-// there as well. Without a node selector it applies to every node, so that a host is reachable as
-// soon as its Node exists.
+// peer returns the BGPPeer that gives every host a session with one BIG-IP. Masters are included, because pods run
+// there as well. Without a node selector it applies to every node, so that a host is reachable as soon as its Node
+// exists.
 func peer(p Peer) *unstructured.Unstructured {
 	spec := v3.BGPPeerSpec{
 		PeerIP:        p.Address.String(),

@@ -32,8 +32,9 @@ func PasswordSecret(n Network) (*unstructured.Unstructured, error) {
 	return obj, nil
 }
 
-// passwordAccess lets calico-node read only this Secret: the ClusterRole of the release has no
-// access to Secrets. confd lists and watches it by name, as resourceNames requires
+// passwordAccess returns the Role and RoleBinding that let calico-node read the password Secret and no other, or
+// nil if there is no password. The ClusterRole in Calico's manifest has no access to Secrets. confd, a part of
+// calico-node, lists and watches the Secret by name, as resourceNames requires
 // (confd/pkg/backends/calico/secret_watcher.go).
 func passwordAccess(n Network) []*unstructured.Unstructured {
 	some := false
@@ -57,6 +58,7 @@ func passwordAccess(n Network) []*unstructured.Unstructured {
 	return []*unstructured.Unstructured{role, binding}
 }
 
+// namespaced returns an empty object in kube-system that is labeled as drover's.
 func namespaced(apiVersion, kind, name string) *unstructured.Unstructured {
 	obj := &unstructured.Unstructured{Object: map[string]any{}}
 	obj.SetAPIVersion(apiVersion)

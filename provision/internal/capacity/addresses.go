@@ -8,6 +8,10 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file has the capacity checks for address ranges and cluster size, which need only the inventory. In each,
+// grade(n, warn, fail) gives the status of a value, judged completes the Check with that status and a fix, and At
+// is the position of the checked setting in the inventory.
+
 // serviceCIDR checks that the service network holds the cluster's own services, and that its allocation
 // bitmap in etcd stays small.
 func serviceCIDR(c *inventory.Cluster) []Check {
@@ -27,12 +31,13 @@ func serviceCIDR(c *inventory.Cluster) []Check {
 	return []Check{check.judged(Pass, "")}
 }
 
-// blocks returns how many address blocks a host needs at max_pods.
+// blocks returns how many of Calico's blocks of pod addresses a host needs to run max_pods pods.
 func blocks(c *inventory.Cluster, h inventory.Host) int64 {
 	size := int64(1) << (32 - c.Calico.BlockSize)
 	return (int64(h.Kubelet.MaxPods) + size - 1) / size
 }
 
+// allBlocks returns the sum of blocks over all hosts.
 func allBlocks(c *inventory.Cluster) (n int64) {
 	for _, h := range c.Hosts() {
 		n += blocks(c, h)
@@ -54,7 +59,8 @@ func podBlocks(c *inventory.Cluster) []Check {
 // maxBlocks is Calico's default limit of address blocks per host.
 const maxBlocks = 20
 
-// podsPerHost checks the host with the highest max_pods.
+// podsPerHost checks the highest max_pods of any host against two limits: the addresses that Calico can give one
+// host, and the 110 pods that Kubernetes is tested with.
 func podsPerHost(c *inventory.Cluster) []Check {
 	var most inventory.Host
 	for _, h := range c.Hosts() {
@@ -100,4 +106,5 @@ func clusterSize(c *inventory.Cluster) []Check {
 	}
 }
 
+// capacityAt returns the position of the inventory's capacity block.
 func capacityAt(c *inventory.Cluster) *diag.Range { return c.Capacity.Where.Block.Ptr() }

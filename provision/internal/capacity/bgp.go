@@ -7,6 +7,10 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
+// This file has the capacity checks for BGP, which need only the inventory. In each, grade(n, warn, fail) gives the
+// status of a value, and judged completes the Check with that status and a fix. At is the position of the checked
+// setting in the inventory; weight ranks results of one check, and higher is worse.
+
 // The default numbers of hosts at which the mesh-size check warns and fails. The number of sessions in a full
 // BGP mesh grows with the square of the number of hosts.
 const (
@@ -34,7 +38,7 @@ func routeReflectors(c *inventory.Cluster, down []string) []Check {
 	if c.Calico.Topology != inventory.TopologyRouteReflectors {
 		return nil
 	}
-	domains, left := map[string]bool{}, 0
+	domains, left := map[string]bool{}, 0 // left counts the reflectors outside the failed domains
 	for _, h := range c.Hosts() {
 		if !slices.Contains(c.Calico.RouteReflectors, h.Name) {
 			continue

@@ -12,17 +12,19 @@ import (
 // Check is the result of one capacity check. Its ID is stable: scripts match on it, and the inventory uses it
 // to waive (accept) a failure.
 type Check struct {
-	ID        string      `json:"id"`
+	ID string `json:"id"`
+	// Tier is the input that the check needs: 0 only the inventory, 1 also facts about hosts and pods, 2
+	// measurements on the hosts.
 	Tier      int         `json:"tier"`
 	Subject   string      `json:"subject,omitempty"` // the host or BIG-IP that was checked, if any
 	Status    Status      `json:"status"`
 	Measured  string      `json:"measured"`
 	Threshold string      `json:"threshold"`
-	Formula   string      `json:"formula"`
-	Source    string      `json:"source"` // origin of the threshold
+	Formula   string      `json:"formula"` // how the value and the threshold are compared
+	Source    string      `json:"source"`  // origin of the threshold
 	Fix       string      `json:"fix,omitempty"`
-	Waived    *Waived     `json:"waived,omitempty"`
-	At        *diag.Range `json:"at,omitempty"` // position of the checked setting in the inventory
+	Waived    *Waived     `json:"waived,omitempty"` // set if the inventory accepts this result
+	At        *diag.Range `json:"at,omitempty"`     // position of the checked setting in the inventory
 
 	// weight compares results with the same ID: higher is worse.
 	weight float64
@@ -113,8 +115,8 @@ func grade[T int64 | float64](n, warn, fail T) Status {
 // fourFifths returns the warning threshold for a limit. The 80% are drover's own choice.
 func fourFifths(limit int64) int64 { return limit * 4 / 5 }
 
-// judged returns c with status s, and with the tier, source and formula of its Rule. It sets the fix unless s
-// is Pass.
+// judged returns c with status s, and with the tier, source and formula that are documented for its ID (its Rule).
+// It sets the fix unless s is Pass.
 func (c Check) judged(s Status, fix string) Check {
 	rule := ruleOf(c.ID)
 	c.Status, c.Tier, c.Source = s, rule.Tier, rule.Source

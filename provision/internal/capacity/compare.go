@@ -11,7 +11,8 @@ func Worsened(before, after []Check) []Check {
 		was[c.key()] = c
 	}
 	return slices.DeleteFunc(slices.Clone(after), func(c Check) bool {
-		b, made := was[c.key()]
+		b, made := was[c.key()] // made: the check existed before
+		// as: the status is no more severe than before. The function returns true for the checks to drop.
 		as := made && (b.Status == Fail || b.Status == c.Status)
 		return c.Status == Pass || as && (b.Status != c.Status || c.weight <= b.weight+c.slack)
 	})

@@ -15,8 +15,8 @@ import (
 // watchedDirs are the directories that the kubelet watches, with its default eviction thresholds for free space
 // and inodes.
 var watchedDirs = []struct {
-	path, room, inodes string
-	roomAt, inodesAt   string
+	path, room, inodes string // the directory, and its eviction signals for space and inodes
+	roomAt, inodesAt   string // the default thresholds of those signals
 }{
 	{"/var/lib/kubelet", "nodefs.available", "nodefs.inodesFree", "10%", "5%"},
 	{"/var/lib/containerd", "imagefs.available", "imagefs.inodesFree", "15%", "5%"},
@@ -29,6 +29,7 @@ const (
 	inodesWarn = 15
 )
 
+// disk returns the file system that path is on, or false if that is unknown.
 func (f HostFacts) disk(path string) (Disk, bool) {
 	i := slices.IndexFunc(f.Disks, func(d Disk) bool { return d.Path == path })
 	if i < 0 {
@@ -37,8 +38,8 @@ func (f HostFacts) disk(path string) (Disk, bool) {
 	return f.Disks[i], true
 }
 
-// evictsAt returns the kubelet's hard eviction threshold for a signal as an absolute amount, given the
-// total. It is 0 if the signal is disabled.
+// evictsAt returns the hard eviction threshold of h's kubelet for a signal, in bytes or inodes. usual is the
+// default threshold, and of is the total that a percentage refers to. The result is 0 if the signal is disabled.
 func evictsAt(h inventory.Host, signal, usual string, of int64) int64 {
 	text := usual
 	// If evictionHard is missing or null, the kubelet uses its defaults.
@@ -66,9 +67,10 @@ func evictsAt(h inventory.Host, signal, usual string, of int64) int64 {
 
 func percent(part, of int64) float64 { return 100 * float64(part) / float64(of) }
 
-// share checks the percentage of free space or inodes on each host, for the fullest of watchedDirs. usage
-// selects the quantity to check, and signal returns the eviction signal of watchedDirs[i] and its default
-// threshold.
+// share checks the percentage of free space or inodes on each host, for the fullest of watchedDirs. usage selects
+// the quantity to check, and signal returns the eviction signal of watchedDirs[i] and its default threshold. warnAt
+// is the default percentage below which the check warns. show formats an amount, and fix is a format for the mount
+// point.
 func (in Inputs) share(id string, warnAt float64, usage func(d Disk) (free, all int64), signal func(i int) (name, usual string), show func(int64) string, fix string) []Check {
 	set := in.Cluster.Capacity.Threshold(id)
 	return in.perHost(id, in.Cluster.Hosts(), func(h inventory.Host, f HostFacts) (verdict, bool) {
@@ -115,12 +117,14 @@ func (in Inputs) share(id string, warnAt float64, usage func(d Disk) (free, all 
 	})
 }
 
+// nodeDisk checks the free space for the kubelet and containerd on each host.
 func nodeDisk(in Inputs) []Check {
 	return in.share("node-disk", roomWarn, func(d Disk) (int64, int64) { return d.Free, d.Size },
 		func(i int) (string, string) { return watchedDirs[i].room, watchedDirs[i].roomAt }, size,
 		"make room there (`du -xh %s | sort -h`), or enlarge it: below the kubelet's threshold pods are evicted")
 }
 
+// nodeInodes checks the free inodes for the kubelet and containerd on each host.
 func nodeInodes(in Inputs) []Check {
 	return in.share("node-inodes", inodesWarn, func(d Disk) (int64, int64) { return d.InodesFree, d.Inodes },
 		func(i int) (string, string) { return watchedDirs[i].inodes, watchedDirs[i].inodesAt }, func(n int64) string { return fmt.Sprint(n) },
@@ -131,13 +135,13 @@ func nodeInodes(in Inputs) []Check {
 // for the copies that defragmentation and restore make.
 func etcdDisk(in Inputs) []Check {
 	const id, quotaArg = "etcd-disk", "quota-backend-bytes"
-	quota := int64(8 << 30)
+	quota := int64(8 << 30) // drover's default for etcd
 	if args := in.Cluster.Etcd.ExtraArgs[quotaArg]; len(args) == 1 {
 		if n, err := strconv.ParseInt(args[0], 10, 64); err == nil && n > 0 {
 			quota = n
 		}
 	}
-	times, _ := limits(in.Cluster, id, 3, 0)
+	times, _ := limits(in.Cluster, id, 3, 0) // warn if less than this multiple of the quota is free
 	return in.perHost(id, in.Cluster.KubeMasters, func(_ inventory.Host, f HostFacts) (verdict, bool) {
 		d, ok := f.disk("/var/lib/etcd")
 		if !ok {

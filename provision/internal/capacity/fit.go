@@ -7,7 +7,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// Fits holds the simulated placements of the declared workloads and of the running pods.
+// Fits holds the results of simulating the scheduler for two sets of pods: the workloads that the inventory
+// declares, and the pods that are running.
 type Fits struct {
 	Declared *Fit // nil when nothing is declared
 	Running  *Fit // nil if the running pods were not read from the API
@@ -16,11 +17,11 @@ type Fits struct {
 // Fit is the placement of workloads on the hosts with known facts: on all of them, and after the worst
 // tolerated loss of failure domains.
 type Fit struct {
-	All  placement.Result
-	Loss placement.Loss
-	More []int // by workload of All: how many more of its pods would fit
+	All  placement.Result // with all hosts
+	Loss placement.Loss   // after the loss
+	More []int            // by workload of All: how many more of its pods would fit
 
-	whose  string
+	whose  string   // the name of the set of pods in messages
 	asks   []Amount // by workload: the requests of one pod
 	unseen int      // schedulable hosts without known facts
 }
@@ -30,14 +31,14 @@ type LiveNode struct {
 	Labels   map[string]string
 	Taints   []placement.Taint
 	Cordoned bool
-	Taken    placement.Resources // requests of pods that are not recreated elsewhere
+	Taken    placement.Resources // requests of static and terminating pods, which are not recreated elsewhere
 }
 
 // Place simulates the scheduler. That is slow for a large cluster, so callers reuse the result.
 func Place(in Inputs) Fits {
 	var out Fits
 	in = in.taintUnreachable()
-	tolerate := in.Cluster.Capacity.Tolerate
+	tolerate := in.Cluster.Capacity.Tolerate // how many failure domains the cluster must be able to lose
 	if hosts := untainted(in.Cluster); len(in.Cluster.Capacity.Workloads) > 0 && len(in.known(hosts)) > 0 {
 		out.Declared = fitOf(in.nodes(hosts, false), in.declared(), declaredWorkloads, tolerate)
 		out.Declared.unseen = len(hosts) - len(in.known(hosts))
@@ -53,6 +54,7 @@ func Place(in Inputs) Fits {
 // domains. Above it, only the loss of the largest domains is simulated.
 const many = 2_000_000
 
+// fitOf places workloads on nodes: once on all of them, and once without the worst tolerate failure domains.
 func fitOf(nodes []placement.Node, workloads []placement.Workload, whose string, tolerate int) *Fit {
 	p := placement.Place(nodes, workloads)
 	f := &Fit{whose: whose, All: p.Result(), More: p.More()}
@@ -73,11 +75,12 @@ func fitOf(nodes []placement.Node, workloads []placement.Workload, whose string,
 func (in Inputs) nodes(hosts []inventory.Host, live bool) []placement.Node {
 	var out []placement.Node
 	for _, h := range in.known(hosts) {
-		if in.Hosts[h.Name].Silent {
+		if in.Hosts[h.Name].Silent { // its kubelet sends no heartbeats
 			continue
 		}
 		all, left := in.allocatable(h)
 		n := in.node(h, live)
+		// left is what remains of all after DaemonSets and static pods. One pod slot is set aside as well.
 		n.Allocatable = placement.Resources{CPU: max(0, int64(left.CPU)), Memory: max(0, int64(left.Memory)), Pods: int64(h.Kubelet.MaxPods) - 1}
 		if live { // the DaemonSets are among the workloads to place
 			n.Allocatable = placement.Resources{CPU: max(0, int64(all.CPU)), Memory: max(0, int64(all.Memory)), Pods: int64(h.Kubelet.MaxPods)}
@@ -92,7 +95,7 @@ func (in Inputs) nodes(hosts []inventory.Host, live bool) []placement.Node {
 	return out
 }
 
-// declared are the workloads of the inventory.
+// declared returns the workloads that the inventory declares, converted for package placement.
 func (in Inputs) declared() []placement.Workload {
 	var out []placement.Workload
 	for _, w := range in.Cluster.Capacity.Workloads {
@@ -113,8 +116,8 @@ func (f *Fit) outcome(name string) placement.Outcome {
 	return f.All.Workloads[i]
 }
 
-// short counts the pods that are not placed because of one of the shortages, and returns the first such
-// workload.
+// short counts the pods, except those of DaemonSets, that find no node for one of the given reasons. It also
+// returns the first workload with such pods.
 func short(r placement.Result, of ...placement.Shortage) (pods int, first placement.Outcome) {
 	for _, o := range r.Workloads {
 		if o.Missing == 0 || o.DaemonSet || !slices.Contains(of, o.Short) {

@@ -13,8 +13,8 @@ var calicoRequests = Amount{CPU: 250}
 // fixedRequests returns the CPU and memory requests that cannot move to another host: those of h's static
 // pods, and of the DaemonSets that can run on h.
 func (in Inputs) fixedRequests(h inventory.Host) Amount {
-	most := map[string]Amount{} // during a rollout, a DaemonSet appears twice
-	there := false
+	most := map[string]Amount{} // by DaemonSet, the larger requests: during a rollout it appears twice
+	there := false              // whether any DaemonSet is known
 	n := in.node(h, true)
 	for i := range in.Pods {
 		w := &in.Pods[i]
@@ -36,8 +36,8 @@ func (in Inputs) fixedRequests(h inventory.Host) Amount {
 	return asks
 }
 
-// taken returns the requests of a host's static and terminating pods. For a master that has not joined, it
-// assumes the highest of the other masters.
+// taken returns the requests of a host's static and terminating pods. For a master that has no Node yet, it assumes
+// the highest requests among the other masters.
 func (in Inputs) taken(h inventory.Host) Amount {
 	if at := in.Hosts[h.Name].Node; at != nil {
 		return at.taken()

@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// Growth says how many nodes can be added until a limit is reached.
+// Growth says how many worker nodes can be added to a cluster before each capacity check reaches its limit.
 type Growth struct {
 	Like   string  `json:"like"` // the host that the added nodes are copies of
 	Limits []Limit `json:"limits"`
@@ -17,8 +17,8 @@ type Growth struct {
 
 // Limit says how many more nodes one check allows.
 type Limit struct {
-	Check   string `json:"check"`
-	Subject string `json:"subject,omitempty"` // the BIG-IP
+	Check   string `json:"check"`             // ID of the check
+	Subject string `json:"subject,omitempty"` // the BIG-IP, for a check that applies to each one
 	Nodes   int    `json:"nodes"`             // how many can be added
 	// Never means that the limit is not reached at any size that Kubernetes is tested with.
 	Never bool `json:"never,omitempty"`
@@ -33,8 +33,8 @@ type Limit struct {
 // bound is a check that limits the number of nodes.
 type bound struct {
 	id   string
-	at   Status // the status at which the limit counts as reached
-	make func(Inputs) []Check
+	at   Status               // the status at which the limit counts as reached
+	make func(Inputs) []Check // runs the check
 }
 
 func bounds() []bound {
@@ -68,10 +68,10 @@ func Grow(in Inputs, like string) *Growth {
 	if i < 0 {
 		return nil
 	}
-	most := max(1, 5001-len(in.Cluster.Hosts()))
+	most := max(1, 5001-len(in.Cluster.Hosts())) // enough to exceed the 5000 nodes that Kubernetes is tested with
 	all := append(slices.Clip(nodes), slices.Repeat([]inventory.Host{nodes[i]}, most)...)
 	out := &Growth{Like: like}
-	with := func(b bound, n int) []Check {
+	with := func(b bound, n int) []Check { // runs the check b with n nodes added
 		c := *in.Cluster
 		c.KubeNodes = all[:len(nodes)+n]
 		grown := in
@@ -100,7 +100,8 @@ func Grow(in Inputs, like string) *Growth {
 	return out
 }
 
-// subjects returns the checks that are separate limits: one per BIG-IP, but not one per master.
+// subjects returns one check for each separate limit. Checks whose limit is a failure are separate, such as one per
+// BIG-IP. Those whose limit is a warning, such as one per master, are merged into one without a subject.
 func subjects(checks []Check, at Status) []Check {
 	if at == Warn && len(checks) > 0 {
 		return []Check{{ID: checks[0].ID}}
@@ -108,6 +109,7 @@ func subjects(checks []Check, at Status) []Check {
 	return checks
 }
 
+// worstOf returns the check with the most severe status among those for subject, or among all if subject is "".
 func worstOf(checks []Check, subject string) Check {
 	rank := map[Status]int{Pass: 0, Warn: 1, Fail: 2}
 	return slices.MaxFunc(slices.DeleteFunc(checks, func(c Check) bool { return subject != "" && c.Subject != subject }), func(a, b Check) int {
@@ -115,8 +117,8 @@ func worstOf(checks []Check, subject string) Check {
 	})
 }
 
-// limit searches for the highest number of nodes that a check allows. It assumes that more nodes never
-// improve the result.
+// limit searches for the highest number of added nodes, up to most, that a check allows. at runs the check with n
+// nodes added. The search doubles n and then bisects, assuming that more nodes never improve the result.
 func limit(b bound, most int, subject string, at func(n int) Check) Limit {
 	over := func(n int) bool { s := at(n).Status; return s == Fail || s == b.at }
 	good, bad := 0, 1 // numbers of added nodes: one that is allowed and one that is not

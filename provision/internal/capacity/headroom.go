@@ -29,15 +29,16 @@ func (in Inputs) declaredRequests() (a Amount) {
 // be able to run on tainted hosts, whose capacity is not counted.
 func headroom(in Inputs, all Fits) []Check {
 	hosts := in.known(untainted(in.Cluster))
-	unseen := len(untainted(in.Cluster)) - len(hosts)
+	unseen := len(untainted(in.Cluster)) - len(hosts) // schedulable hosts whose size is unknown
 	if len(hosts) == 0 && unseen > 0 || len(in.Cluster.Capacity.Workloads) == 0 && in.Running == nil {
 		return nil
 	}
-	room := map[string]Amount{}
+	room := map[string]Amount{} // the resources available to workloads, by failure domain
 	for _, h := range hosts {
 		_, left := in.allocatable(h)
 		room[domainOf(h)] = room[domainOf(h)].plus(left)
 	}
+	// one checks CPU or memory, assuming that the failure domains with the most of it are lost.
 	one := func(r resourceOf) Check {
 		names := slices.SortedFunc(maps.Keys(room), func(a, b string) int {
 			return cmp.Or(cmp.Compare(r.of(room[b]), r.of(room[a])), cmp.Compare(a, b))
@@ -75,7 +76,7 @@ func headroom(in Inputs, all Fits) []Check {
 		if status = worse(status, s); status == Fail {
 			check.weight = max(0, float64(declared-left), all.Declared.unplaced(r)) + all.Running.unplaced(r)
 		}
-		if status == Fail && unseen > 0 {
+		if status == Fail && unseen > 0 { // the unknown hosts may have the missing room
 			check.Threshold += fmt.Sprintf(" (%s not checked)", count(unseen, "host"))
 			status = Warn
 		}
@@ -84,7 +85,8 @@ func headroom(in Inputs, all Fits) []Check {
 	return []Check{one(cpuOf()), one(memoryOf())}
 }
 
-// headroomPods checks the running pods against max_pods. workloadPods does so for declared ones.
+// headroomPods checks that max_pods leaves room for all running pods after the tolerated loss of failure domains.
+// workloadPods does so for the workloads that the inventory declares.
 func headroomPods(in Inputs, all Fits) []Check {
 	fit := all.Running
 	if fit == nil || fit.All.Wanted == 0 {
@@ -113,11 +115,11 @@ func headroomPods(in Inputs, all Fits) []Check {
 
 // resourceOf describes how to check and format one resource: CPU or memory.
 type resourceOf struct {
-	id    string
-	short placement.Shortage
-	of    func(Amount) int64
+	id    string             // ID of the check
+	short placement.Shortage // how the simulation names a lack of this resource
+	of    func(Amount) int64 // selects this resource from an Amount
 	show  func(int64) string
-	slack float64
+	slack float64 // how much a result may worsen and still count as unchanged
 }
 
 func cpuOf() resourceOf {
@@ -165,6 +167,7 @@ func (f Fits) without(of resourceOf, none bool) (worst Status, text string) {
 		if len(fit.Loss.Domains) > 0 {
 			where = "without " + list(fit.Loss.Domains, "failure domain")
 		}
+		// n pods lack this resource, or CPU and memory on the same node. pinned pods are blocked by constraints.
 		n, first := short(r, of.short, placement.ShortTogether)
 		pinned, bound := short(r, placement.ShortNode, placement.ShortSpread)
 		switch {
@@ -177,6 +180,7 @@ func (f Fits) without(of resourceOf, none bool) (worst Status, text string) {
 		case pinned > 0 && fit == f.Running: // may be intended, as for pods with local data
 			worst = worse(worst, Warn)
 			text += fmt.Sprintf("; %d of %d %s can run on no other node %s, for example %s: %s", pinned, r.Wanted, fit.pods(), where, bound.Workload, bound.Why)
+		// All pods were placed, but within the simulation's safety margin. Warn once, for the scarcer resource.
 		case r.Placed < r.Wanted && missing(r) == 0 && fit.scarcer() == of.id:
 			worst = worse(worst, Warn)
 			text += fmt.Sprintf("; %d %s barely fit %s", r.Wanted, fit.pods(), where)
@@ -198,6 +202,7 @@ func (f *Fit) unplaced(r resourceOf) (sum float64) {
 	return sum
 }
 
+// pods returns the name of f's pods in messages.
 func (f *Fit) pods() string {
 	if f.whose == declaredWorkloads {
 		return "declared pods"
@@ -205,6 +210,7 @@ func (f *Fit) pods() string {
 	return f.whose
 }
 
+// missing returns the number of pods that found no node.
 func missing(r placement.Result) (n int) {
 	for _, o := range r.Workloads {
 		n += o.Missing

@@ -7,21 +7,23 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// HostFacts are the facts about a host that tier 1 uses. Zero values are unknown and are not checked.
+// HostFacts are the facts about a host that the capacity checks of tier 1 use: those that need more than the
+// inventory, but no measurements. Zero values are unknown and are not checked.
 type HostFacts struct {
 	CPUs   int
 	Memory int64 // in bytes
-	// Surveyed means that the following fields were collected.
+	// Surveyed means that Swap, MTU, Conntrack and Disks were collected from the host.
 	Surveyed  bool
 	Swap      int64 // bytes of enabled swap
 	MTU       int   // of the interface that has the host's address; 0: none has it
 	Conntrack int64 // nf_conntrack_max; 0 if unknown
 	Disks     []Disk
-	// Allocatable is what its Node reports, or nil if it has no Node.
+	// Allocatable is what the host's Node object reports, or nil if the host has none.
 	Allocatable *Amount
-	// Node has the other properties of its Node.
+	// Node has the labels, taints and other scheduling properties of the Node object, or is nil.
 	Node *LiveNode
-	// Reckoned selects how the allocatable resources are computed if a run changes them.
+	// Reckoned is set for a host whose kubelet a run reconfigures, to compare the allocatable resources before the
+	// run (AsIs) with those after it (AsWritten).
 	Reckoned Reckoning
 	// Huge is the memory in huge pages, in bytes. It is not allocatable, in addition to the reservations.
 	Huge int64
@@ -76,13 +78,13 @@ func (a Amount) times(n int) Amount {
 // holds reports whether b is no more than a.
 func (a Amount) holds(b Amount) bool { return a.CPU >= b.CPU && a.Memory >= b.Memory }
 
-// Inputs are the inputs of tier 1: the wanted cluster, facts about its hosts, and the running pods.
+// Inputs are the inputs of the tier 1 checks: the inventory, facts about its hosts, and the running pods.
 type Inputs struct {
 	Cluster *inventory.Cluster
 	Hosts   map[string]HostFacts // by name; those that were not asked are missing
 	// Away are the unreachable hosts.
 	Away []string
-	// Lost are the failure domains that are assumed to be lost.
+	// Lost are the failure domains, such as racks, that a what-if report assumes to be down.
 	Lost []string
 	// Running is the sum of the requests of all pods, without DaemonSets. It is nil if there is no cluster
 	// or its API did not answer.

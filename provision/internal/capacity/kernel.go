@@ -6,6 +6,10 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
+// This file has the capacity checks of the hosts' kernel settings. Each passes perHost a function that returns the
+// verdict for one host, and false if the check does not apply or the facts are unknown. A verdict's near is its
+// distance from the threshold, and at is the position of the related setting in the inventory.
+
 // nodeSwap warns about swap, because memory that a pod requested may be swapped out.
 func nodeSwap(in Inputs) []Check {
 	return in.perHost("node-swap", in.Cluster.Hosts(), func(h inventory.Host, f HostFacts) (verdict, bool) {
@@ -23,7 +27,7 @@ func nodeSwap(in Inputs) []Check {
 // nodeMTU checks that all hosts have the same MTU. Without encapsulation, pods have the MTU of their host,
 // and oversized packets are silently lost where ICMP is blocked.
 func nodeMTU(in Inputs) []Check {
-	counts, usual := map[int]int{}, 0
+	counts, usual := map[int]int{}, 0 // usual becomes the most common MTU; the larger one wins a tie
 	for _, h := range in.Cluster.Hosts() {
 		if m := in.Hosts[h.Name].MTU; m > 0 {
 			counts[m]++
@@ -41,7 +45,7 @@ func nodeMTU(in Inputs) []Check {
 	})
 }
 
-// The defaults of kube-proxy.
+// kube-proxy's defaults for the size of the conntrack table: entries per core, and the minimum.
 const (
 	conntrackPerCore = 32_768
 	conntrackLeast   = 131_072

@@ -31,14 +31,16 @@ func masterCount(c *inventory.Cluster) []Check {
 	}.judged(status, fix)}
 }
 
-// quorumDomain checks that etcd keeps its quorum after the tolerated loss of failure domains.
+// quorumDomain checks that etcd keeps its quorum after losing as many failure domains (such as racks) as the
+// inventory tolerates, taking those with the most masters. down lists domains that are assumed to have failed
+// already; they are lost in addition.
 func quorumDomain(c *inventory.Cluster, down []string) []Check {
 	n := len(c.KubeMasters)
 	if n < 3 && len(down) == 0 { // no loss is survived, which masterCount reports
 		return nil
 	}
-	domains := map[string]int{}
-	without := 0
+	domains := map[string]int{} // number of masters by failure domain
+	without := 0                // masters that have no failure domain
 	for _, h := range c.KubeMasters {
 		if h.FailureDomain == "" && !slices.Contains(down, domainOf(h)) {
 			without++
@@ -50,6 +52,7 @@ func quorumDomain(c *inventory.Cluster, down []string) []Check {
 	for _, d := range down {
 		lose += min(1, domains[d])
 	}
+	// Unless a domain is already down, check the loss of at least one, even if the inventory tolerates none.
 	if lose = max(lose, 1-len(down)); n < 3 && lose == 0 {
 		return nil
 	}
@@ -60,7 +63,7 @@ func quorumDomain(c *inventory.Cluster, down []string) []Check {
 	for _, name := range worst {
 		lost += domains[name]
 	}
-	limit := (n - 1) / 2
+	limit := (n - 1) / 2 // the most members that etcd can lose
 	check := Check{
 		ID: "quorum-domain", At: c.Where.At("masters").Ptr(), weight: float64(lost - limit),
 		Measured:  fmt.Sprintf("%d of %d masters in %s", lost, n, list(worst, "failure domain")),
@@ -129,7 +132,7 @@ func count(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// list names things, or says that there is none.
+// list formats names with their noun, such as "failure domains a, b", or says that none is known.
 func list(names []string, noun string) string {
 	switch len(names) {
 	case 0:

@@ -6,6 +6,10 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
+// This file has the capacity checks of machine sizes. Each passes perHost a function that returns the verdict for
+// one host, and false if the check does not apply or the facts are unknown. least(n, warn, fail) grades a value
+// against lower limits, and grade against upper ones. near is the distance from the threshold.
+
 // The minimum that kubeadm requires for a control plane node.
 const (
 	floorCPU    = 2
@@ -62,6 +66,7 @@ func masterSize(c *inventory.Cluster) (step, string) {
 	return last, fmt.Sprintf("profile %s at %s: %s", name, count(nodes, "node"), p.source)
 }
 
+// masterCPU warns about masters with fewer cores than the profile recommends, and fails below kubeadm's minimum.
 func masterCPU(in Inputs) []Check {
 	want, source := masterSize(in.Cluster)
 	warn, fail := limits(in.Cluster, "master-cpu", float64(want.cpus), floorCPU)
@@ -75,6 +80,7 @@ func masterCPU(in Inputs) []Check {
 	})
 }
 
+// masterMemory is like masterCPU, for memory. Its thresholds are in MiB.
 func masterMemory(in Inputs) []Check {
 	want, source := masterSize(in.Cluster)
 	const mib = 1 << 20

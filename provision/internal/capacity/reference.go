@@ -9,8 +9,8 @@ import (
 // Rule is the documentation of a capacity check. A test verifies that rules and checks agree.
 type Rule struct {
 	ID        string `json:"id"`
-	Tier      int    `json:"tier"` // input needed: 0 the inventory, 1 host facts and pod requests, 2 measurements
-	Judges    string `json:"judges"`
+	Tier      int    `json:"tier"`   // input needed: 0 the inventory, 1 host facts and pod requests, 2 measurements
+	Judges    string `json:"judges"` // what the check verifies
 	Formula   string `json:"formula"`
 	Threshold string `json:"threshold"` // the default, which the inventory may override
 	Source    string `json:"source"`    // origin of the threshold
@@ -49,6 +49,7 @@ func ruleOf(id string) Rule {
 	return all[i]
 }
 
+// Texts for Rule.Source that several rules share.
 const (
 	calicoIPAM = "Calico IPAM with strict affinity: a host uses its own blocks only"
 	scaleSIG   = "Kubernetes SIG Scalability thresholds"
@@ -56,6 +57,8 @@ const (
 	margin     = "80% is drover's margin"
 )
 
+// tier0Rules documents the capacity checks that need only the inventory. A failure domain is a group of hosts that
+// may fail together, such as a rack.
 func tier0Rules() []Rule {
 	return []Rule{
 		{

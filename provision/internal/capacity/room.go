@@ -12,8 +12,8 @@ import (
 // evictMemory is the kubelet's default hard eviction threshold for memory.
 const evictMemory = "100Mi"
 
-// kept returns the part of a host that is not allocatable: reservations, the eviction threshold and huge
-// pages.
+// kept returns the CPU and memory of a host that pods cannot use: the kubelet's reservations, its eviction
+// threshold and huge pages.
 func (in Inputs) kept(h inventory.Host, f HostFacts) Amount {
 	k := allocatable.Kept(in.Cluster, h, f.CPUs, f.Memory)
 	return Amount{inventory.MilliCPU(k.CPU), inventory.Bytes(k.Memory + evictsAt(h, "memory.available", evictMemory, f.Memory) + f.Huge)}
@@ -24,6 +24,8 @@ func (in Inputs) kept(h inventory.Host, f HostFacts) Amount {
 func (in Inputs) allocatable(h inventory.Host) (all, left Amount) {
 	f := in.Hosts[h.Name]
 	machine := f.CPUs > 0 && f.Memory > 0
+	// model means that the value is computed from the machine's size and the inventory's reservations. AsWritten
+	// always asks for that; AsKnown, the default, only if the inventory reserves resources.
 	model := machine && (f.Reckoned == AsWritten || f.Reckoned == AsKnown && in.Cluster.Capacity.Reserves())
 	if f.Allocatable != nil && !model { // use the Node's reported value unless it must be recomputed
 		all = *f.Allocatable
@@ -50,7 +52,8 @@ func nodeAllocatable(in Inputs) []Check {
 		if left.CPU <= 0 || left.Memory <= 0 {
 			v.status = Fail
 		}
-		// A restarted kubelet rejects running pods that no longer fit.
+		// Reckoned is not AsKnown if this run reconfigures the host's kubelet. A restarted kubelet rejects running
+		// pods that no longer fit, so the requests of all pods on the host (held) must stay allocatable.
 		if held := in.HeldOn[h.Name]; f.Reckoned != AsKnown && held != (Amount{}) && !all.holds(held) {
 			v.status, v.threshold = Fail, fmt.Sprintf("%s for the pods that run there", held)
 			v.near = float64(all.Memory - held.Memory)
@@ -64,11 +67,11 @@ func untainted(c *inventory.Cluster) []inventory.Host {
 	return slices.DeleteFunc(c.Hosts(), isTainted)
 }
 
-// workloadFits checks that some host is large enough for one pod of each workload, and that all replicas
-// fit while no host is lost.
+// workloadFits checks that some host is large enough for one pod of each workload that the inventory declares, and
+// that all replicas fit while no host is lost. all holds the results of the scheduling simulation.
 func workloadFits(in Inputs, all Fits) []Check {
 	hosts := in.known(untainted(in.Cluster))
-	unseen := len(untainted(in.Cluster)) - len(hosts)
+	unseen := len(untainted(in.Cluster)) - len(hosts) // hosts whose size is unknown
 	if len(hosts) == 0 {
 		return nil
 	}
@@ -101,11 +104,12 @@ func workloadFits(in Inputs, all Fits) []Check {
 			check.Measured += fmt.Sprintf("; %d of %d find no place: %s", found.Missing, w.Replicas, found.Why)
 		}
 		switch {
-		case (fits == 0 || found.Missing > 0) && unseen > 0:
+		case (fits == 0 || found.Missing > 0) && unseen > 0: // the pods may still fit on an unchecked host
 			check.Measured += fmt.Sprintf(" (%s not checked)", count(unseen, "host"))
 			status = Warn
 		case fits == 0 || found.Missing > 0:
 			status = Fail
+		// The cluster must survive the loss of Tolerate failure domains, which could take all hosts that fit.
 		case len(domains) <= in.Cluster.Capacity.Tolerate && unseen == 0:
 			status = Warn
 		}

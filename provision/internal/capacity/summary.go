@@ -12,16 +12,16 @@ import (
 type Summary struct {
 	Masters  int      `json:"masters"`
 	Nodes    int      `json:"nodes"`
-	Profile  string   `json:"profile"`
+	Profile  string   `json:"profile"`  // sizing table for masters: lean, standard or large
 	Tolerate int      `json:"tolerate"` // failure domains that may be lost
 	Domains  []Domain `json:"failure_domains"`
 
 	Addresses Addresses `json:"addresses"`
-	Mesh      int       `json:"mesh_sessions"` // between hosts; 0 without a mesh
+	Mesh      int       `json:"mesh_sessions"` // BGP sessions between hosts; 0 without a full mesh
 	BigIPs    []Peering `json:"bigips"`
 
-	Pods     int  `json:"declared_pods"`
-	Declared Room `json:"declared"` // requests of the declared workloads
+	Pods     int  `json:"declared_pods"` // replicas of the workloads that the inventory declares
+	Declared Room `json:"declared"`      // requests of the declared workloads
 	// Allocatable is the sum over the untainted hosts whose size is known, minus DaemonSet requests. It is nil
 	// if the hosts were not queried.
 	Allocatable *Room `json:"allocatable,omitempty"`
@@ -54,11 +54,13 @@ type FitSummary struct {
 type WorkloadFit struct {
 	Name   string `json:"name"`
 	Pods   int    `json:"pods"`
-	Placed int    `json:"placed"` // in the worst order that was found
-	More   int    `json:"more"`   // how many more would fit if no other workload grows
-	Why    string `json:"why,omitempty"`
+	Placed int    `json:"placed"`        // in the worst order that was found
+	More   int    `json:"more"`          // how many more would fit if no other workload grows
+	Why    string `json:"why,omitempty"` // why some pods do not fit
 }
 
+// summary converts a scheduling simulation for output. Unless all is set, it lists only the workloads with pods
+// that do not fit.
 func (f *Fit) summary(all bool) *FitSummary {
 	if f == nil {
 		return nil
@@ -89,8 +91,8 @@ type Domain struct {
 type Addresses struct {
 	PodCIDR     string `json:"pod_cidr"`
 	Pods        int64  `json:"pod_addresses"`
-	BlockSize   int    `json:"block_size"`
-	Blocks      int64  `json:"blocks"`
+	BlockSize   int    `json:"block_size"`    // prefix length of the address blocks that Calico gives to hosts
+	Blocks      int64  `json:"blocks"`        // number of such blocks in PodCIDR
 	BlocksUsed  int64  `json:"blocks_needed"` // with all hosts at max_pods
 	ServiceCIDR string `json:"service_cidr"`
 	Services    int64  `json:"service_addresses"`
@@ -100,7 +102,7 @@ type Addresses struct {
 type Peering struct {
 	Name      string `json:"name"`
 	Sessions  int    `json:"sessions"`
-	MaxPeers  int    `json:"max_peers,omitempty"` // 0: not known
+	MaxPeers  int    `json:"max_peers,omitempty"` // the limit given in the inventory; 0 if there is none
 	Routes    int64  `json:"routes"`
 	MaxRoutes int    `json:"max_routes,omitempty"`
 }
@@ -130,12 +132,14 @@ func Summarize(in Inputs, fits Fits) Summary {
 		s.Mesh = n * (n - 1) / 2
 	}
 	for _, f5 := range c.BigIPs {
+		// One session per host; one route per pod address block, and one for the service network.
 		s.BigIPs = append(s.BigIPs, Peering{f5.Name, len(c.Hosts()), f5.MaxPeers, allBlocks(c) + 1, f5.MaxRoutes})
 	}
 	s.Declared = *in.declaredRequests().room(0)
 	if in.Running != nil {
 		s.Running = in.Running.room(0)
 	}
+	// Hosts whose kubelet sends no heartbeats are treated as tainted, so they add no capacity.
 	s.Domains, s.Allocatable = in.taintUnreachable().domains()
 	s.DeclaredFit, s.RunningFit = fits.Declared.summary(true), fits.Running.summary(false)
 	return s

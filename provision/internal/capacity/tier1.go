@@ -9,12 +9,13 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// Tier1 runs the checks that need host facts and running pods, in a fixed order.
+// Tier1 runs the capacity checks that need facts about the hosts, such as their CPUs and disks, and about the
+// running pods. The order of the results is fixed.
 func Tier1(in Inputs) []Check { return Tier1Of(in, Place(in)) }
 
-// Tier1Of is Tier1 with placements that are already computed.
+// Tier1Of is like Tier1, but reuses fits, the results of the scheduling simulation.
 func Tier1Of(in Inputs, fits Fits) []Check {
-	in = in.taintUnreachable()
+	in = in.taintUnreachable() // no pod can be scheduled on a host whose kubelet sends no heartbeats
 	return slices.Concat(
 		factsMissing(in),
 		masterCPU(in),
@@ -33,7 +34,7 @@ func Tier1Of(in Inputs, fits Fits) []Check {
 	)
 }
 
-// factsMissing warns about unreachable hosts, so that unchecked hosts do not count as passed.
+// factsMissing warns about unreachable hosts (in.Away), so that unchecked hosts do not count as passed.
 func factsMissing(in Inputs) []Check {
 	if len(in.Away) == 0 {
 		return nil
@@ -50,9 +51,10 @@ type verdict struct {
 	status              Status
 	measured, threshold string
 	fix                 string
-	// near is the distance from the threshold. Of the hosts that pass, the closest is reported.
+	// near is the margin to the threshold: lower is worse. Of the hosts that pass, the one with the lowest margin
+	// is reported.
 	near float64
-	at   *diag.Range
+	at   *diag.Range // position in the inventory; nil means the host's block
 }
 
 // perHost checks each host. It returns one Check per host that does not pass, and one for all others,

@@ -12,7 +12,7 @@ import (
 type Measured struct {
 	// Fsync is the 99th percentile of the write latency of etcd's disk.
 	Fsync  time.Duration
-	Writes int
+	Writes int // number of test writes behind Fsync
 	// RTT is the 99th percentile of the round-trip time to Peer, the farthest other master. Lost counts
 	// the unanswered packets to all masters.
 	RTT        time.Duration
@@ -22,16 +22,18 @@ type Measured struct {
 	NoFsync, NoRTT string
 	Silent         []string
 
-	ClockSeen   bool
-	ClockOffset time.Duration // from the local clock
+	ClockSeen   bool          // the clock offset was measured
+	ClockOffset time.Duration // from the clock of the machine that runs drover
 	ClockError  time.Duration // uncertainty of the offset
-	StealSeen   bool
-	Steal       float64 // percent
+	StealSeen   bool          // Steal was measured
+	Steal       float64       // percentage of CPU time that the hypervisor gave to other machines
 }
 
 // Tier2 runs the capacity checks that need measurements from the hosts: disk and network latency, clock offset
 // and CPU steal. measured is keyed by host name. The order of the results is fixed.
 func Tier2(c *inventory.Cluster, measured map[string]Measured) []Check {
+	// perHost skips hosts without an entry in Hosts. The entries can be empty, because of passes the measurements
+	// to each check instead.
 	in := Inputs{Cluster: c, Hosts: map[string]HostFacts{}}
 	for name := range measured {
 		in.Hosts[name] = HostFacts{}
@@ -47,6 +49,7 @@ func Tier2(c *inventory.Cluster, measured map[string]Measured) []Check {
 	)
 }
 
+// judge checks the measurements of one host. It returns false if the host was not measured.
 type judge = func(inventory.Host, Measured) (verdict, bool)
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
@@ -122,6 +125,7 @@ func hostClock(c *inventory.Cluster) judge {
 	return func(_ inventory.Host, m Measured) (verdict, bool) {
 		certain := max(0, (m.ClockOffset.Abs() - m.ClockError).Seconds())
 		return verdict{
+			// The value is its own FAIL limit, which it cannot exceed: this check only warns.
 			status:    grade(certain, warn, certain),
 			measured:  fmt.Sprintf("%s ± %s s from the local clock", figure(m.ClockOffset.Seconds()), figure(m.ClockError.Seconds())),
 			threshold: figure(warn) + " s",
@@ -136,7 +140,7 @@ func hostSteal(c *inventory.Cluster) judge {
 	warn, _ := limits(c, "host-steal", 5, 0)
 	return func(_ inventory.Host, m Measured) (verdict, bool) {
 		return verdict{
-			status:    grade(m.Steal, warn, m.Steal),
+			status:    grade(m.Steal, warn, m.Steal), // only warns, like hostClock
 			measured:  figure(m.Steal) + "% of its processors went to others",
 			threshold: figure(warn) + "%",
 			fix:       "give the machine dedicated processors, or move other guests off its hypervisor",
@@ -145,6 +149,7 @@ func hostSteal(c *inventory.Cluster) judge {
 	}
 }
 
+// tier2Rules documents the checks in this file.
 func tier2Rules() []Rule {
 	return []Rule{
 		{

@@ -29,6 +29,8 @@ func Waive(checks []Check, c *inventory.Cluster, now time.Time, judged func(id s
 	checks = slices.Clone(checks)
 	var notes diag.Problems
 	for _, w := range c.Capacity.Waivers {
+		// found: the waiver covers a check that warns or fails, and worst is the worst such status. whole is the
+		// status of the check's cluster-wide result, which a waiver for named hosts cannot cover.
 		found, worst, whole := false, Pass, Pass
 		for i, check := range checks {
 			if check.ID == w.Check && check.Subject == "" {

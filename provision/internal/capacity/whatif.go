@@ -11,15 +11,15 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
-// WhatIf holds hypothetical changes that are applied to a cluster before it is checked. The zero value
-// changes nothing.
+// WhatIf holds hypothetical changes, from the flags of `drover capacity`, that are applied to a copy of the
+// cluster's data before its capacity is checked. The zero value changes nothing.
 type WhatIf struct {
-	AddNodes  int    // number of kube-nodes to add
-	Like      string // the existing host that the added nodes are modeled on
-	Remove    []string
-	Lose      []string // failure domains whose hosts are down
-	Workloads []inventory.Workload
-	Grow      float64 // factor for declared and running replicas; 0 leaves them unchanged
+	AddNodes  int                  // number of kube-nodes to add
+	Like      string               // the existing host that the added nodes are modeled on
+	Remove    []string             // names of hosts to remove
+	Lose      []string             // failure domains (such as racks) whose hosts are down
+	Workloads []inventory.Workload // workloads to declare in addition to the inventory's
+	Grow      float64              // factor for declared and running replicas; 0 leaves them unchanged
 }
 
 // Nothing reports whether there are no changes.
@@ -87,10 +87,12 @@ func (w WhatIf) Suppose(in Inputs) Inputs {
 	return in
 }
 
+// grow multiplies the replicas and the requests of declared and running workloads by w.Grow, rounding up.
 func (w WhatIf) grow(in *Inputs) {
 	if w.Grow == 0 {
 		return
 	}
+	// Subtracting 1e-9 keeps a floating-point error from rounding a whole number up.
 	times := func(n int) int { return int(math.Ceil(float64(n)*w.Grow - 1e-9)) }
 	in.Cluster.Capacity.Workloads = slices.Clone(in.Cluster.Capacity.Workloads)
 	for i := range in.Cluster.Capacity.Workloads {
@@ -139,6 +141,7 @@ func (w WhatIf) load(c *inventory.Cluster) {
 	}
 }
 
+// remove deletes the hosts in w.Remove from the cluster and from the list of unreachable hosts (Away).
 func (w WhatIf) remove(in *Inputs) {
 	gone := func(name string) bool { return slices.Contains(w.Remove, name) }
 	c := in.Cluster.Without(func(h inventory.Host) bool { return gone(h.Name) })
@@ -202,7 +205,7 @@ func (w WhatIf) lose(in *Inputs) {
 	taint(c, down)
 }
 
-// Supposed describes the changes, one sentence each.
+// Supposed describes the hypothetical changes for the capacity report, one phrase each.
 func (w WhatIf) Supposed(c *inventory.Cluster) []string {
 	var out []string
 	if w.Grow != 0 {

@@ -9,6 +9,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
+// replicas returns the number of declared pods: the replicas of the workloads that the inventory lists for capacity
+// planning.
 func replicas(c *inventory.Cluster) (n int) {
 	for _, w := range c.Capacity.Workloads {
 		n += w.Replicas
@@ -33,8 +35,8 @@ func workloadAddresses(c *inventory.Cluster) []Check {
 	}.judged(grade(need, fourFifths(have), have), "use a larger pod_cidr before the cluster is made, or declare fewer replicas")}
 }
 
-// workloadPods checks that max_pods of the remaining nodes suffices for all declared pods after the loss
-// of the largest failure domains.
+// workloadPods checks that max_pods of the remaining nodes suffices for all declared pods after the loss of the
+// largest failure domains (such as racks). Capacity.Tolerate says how many domains may be lost.
 func workloadPods(c *inventory.Cluster) []Check {
 	if len(c.Capacity.Workloads) == 0 {
 		return nil

@@ -26,7 +26,8 @@ type Conflict struct {
 	What string // the path, unit, package or setting
 	Resource
 	Why string // what Puppet does to it
-	// Bearable means that the conflict may be harmless.
+	// Bearable means that the conflict may be harmless: an intended override, or a resource whose parameters are
+	// unknown.
 	Bearable bool
 	// Fix says what to do. Empty means: let either Puppet or drover manage the thing.
 	Fix string
@@ -49,6 +50,8 @@ func Conflicts(m Managed, claims Claims) []Conflict {
 	return all
 }
 
+// conflictsWith returns the conflicts of one Puppet resource. A resource is Bare if only its type and title are
+// known, because the host's catalog could not be used.
 func (r Resource) conflictsWith(c Claims) []Conflict {
 	kind := strings.ToLower(r.Type)
 	switch {
@@ -78,6 +81,7 @@ func (r Resource) named(parameter string) string {
 	return r.Title
 }
 
+// file returns the conflicts of a Puppet file resource with the files that drover writes or deletes.
 func (r Resource) file(c Claims) (all []Conflict) {
 	at, ensure := path.Clean(r.named("path")), r.parameters["ensure"]
 	for _, f := range c.Files {
@@ -162,6 +166,8 @@ var conflictingPackages = map[string][]string{
 	"etcd.service":       {"etcd", "etcd-server"},
 }
 
+// pkg returns the conflicts of a Puppet package resource. Such a resource may install a second copy of one of
+// drover's programs, or remove or pin a package that drover needs.
 func (r Resource) pkg(c Claims) (all []Conflict) {
 	name, ensure := r.named("name"), r.parameters["ensure"]
 	name, _, _ = strings.Cut(name, ":") // without the architecture
@@ -183,6 +189,7 @@ func (r Resource) pkg(c Claims) (all []Conflict) {
 	return append(all, Conflict{What: "package " + name, Resource: r, Why: "decides on its version: ensure => " + ensure, Bearable: true})
 }
 
+// service returns a conflict if Puppet controls one of drover's units, or starts a unit that must not run.
 func (r Resource) service(c Claims) []Conflict {
 	name := r.named("name")
 	if !strings.Contains(name, ".") {
@@ -198,6 +205,8 @@ func (r Resource) service(c Claims) []Conflict {
 	return nil
 }
 
+// sysctl returns a conflict if Puppet sets one of drover's kernel settings to another value. Puppet modules differ
+// in their parameter names: key or name, value or val.
 func (r Resource) sysctl(c Claims) []Conflict {
 	key := r.named("key")
 	if r.parameters["key"] == "" {
@@ -223,6 +232,7 @@ func (r Resource) sysctl(c Claims) []Conflict {
 	return r.conflict("sysctl "+key, fmt.Sprintf("sets it to %q, but drover to %q", have, want))
 }
 
+// value normalizes the white space in a sysctl value, for comparison.
 func value(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 func isSysctlFile(p string) bool { return p == "/etc/sysctl.conf" || path.Dir(p) == "/etc/sysctl.d" }

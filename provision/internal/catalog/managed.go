@@ -12,8 +12,8 @@ import (
 // Managed is what Puppet manages on a host.
 type Managed struct {
 	Resources []Resource
-	// From is the source: "catalog", or "resources.txt", which only has titles. It is empty if
-	// there is none.
+	// From is the file of the Puppet agent that Resources came from: "catalog" (its cached catalog), or
+	// "resources.txt", which only has types and titles. From is empty if neither was available.
 	From string
 	At   time.Time // modification time of the source
 	// Why explains why the catalog could not be used. It may be empty.
@@ -26,7 +26,7 @@ type Resource struct {
 	// File and Line are its place in a manifest, if known.
 	File string
 	Line int
-	// Bare means that only the title is known.
+	// Bare means that the resource came from resources.txt, so only its type and title are known.
 	Bare bool
 
 	parameters parameters

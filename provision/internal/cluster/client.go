@@ -29,21 +29,23 @@ type Master struct {
 // Client reaches a cluster's API servers and etcd through the SSH connections to its masters. It is safe for
 // concurrent use.
 type Client struct {
-	Masters Masters // the connected masters
-	Port    uint16  // of the API servers
-	Bundle  *trust.Bundle
+	Masters Masters       // the connected masters
+	Port    uint16        // of the API servers
+	Bundle  *trust.Bundle // the cluster's CAs, from which drover gets its client certificates
 	Now     func() time.Time
 	// Permit is called before each write, and may refuse the write or set its deadline. nil permits all writes.
 	Permit func(context.Context) (context.Context, context.CancelFunc, error)
 
 	mu       sync.Mutex
-	exists   bool
-	clients  map[string]client
-	replaced []*kube.Client // replaced clients, which may still be in use
+	exists   bool              // set by Open
+	clients  map[string]client // by master
+	replaced []*kube.Client    // replaced clients, which may still be in use
 
-	affinity affinity
-	requests coalescer
-	snapshot *snapshot // nil: nothing is cached
+	affinity affinity  // the master to try first
+	requests coalescer // merges identical concurrent reads
+	// snapshot is the cache of a Client that was returned by Snapshot, and nil otherwise. Such a Client uses the
+	// connections and state of the original one, which root returns.
+	snapshot *snapshot
 }
 
 // Open marks that the cluster exists or is being created. Before that, all requests return
@@ -117,8 +119,9 @@ func (a *Client) Ready(ctx context.Context, master string) error {
 	return nil
 }
 
-// CanStopAPIServer returns nil if the API server of a master may stop: another one is ready, or there are
-// no others. If this one is not ready either, the error wraps ErrOutOfService.
+// CanStopAPIServer returns nil if the API server of a master may be stopped: the API server of one of the other
+// masters is ready, or there are no other masters. If none is ready, not even the one on master, the error wraps
+// ErrOutOfService: stopping it would then lose nothing.
 func (a *Client) CanStopAPIServer(ctx context.Context, master string, others []string) error {
 	if len(others) == 0 {
 		return nil

@@ -8,10 +8,12 @@ import (
 // coalescer merges identical concurrent API requests into one. Without it, waiting for a thousand Nodes in
 // parallel would list all nodes a thousand times. The zero value is ready to use.
 type coalescer struct {
-	mu            sync.Mutex
+	mu sync.Mutex
+	// By key: the request that was sent last, and the one that is queued behind it.
 	running, next map[string]*request
 }
 
+// request is one API request and its result. done is closed once answer and err are set.
 type request struct {
 	done   chan struct{}
 	answer any

@@ -20,8 +20,8 @@ import (
 // etcdPort is etcd's client port.
 const etcdPort = 2379
 
-// EtcdHealthy returns nil if etcd is healthy on all connected masters, except those in but. A
-// member is only healthy as part of a quorum with a leader.
+// EtcdHealthy returns nil if etcd is healthy on all masters to which drover has an SSH connection, except those
+// named in the parameter but. A member is only healthy as part of a quorum with a leader.
 func (a *Client) EtcdHealthy(ctx context.Context, but ...string) error {
 	if !a.Exists() {
 		return ErrNoCluster
@@ -48,8 +48,9 @@ func (a *Client) EtcdHealthyOn(ctx context.Context, master string) error {
 	return m.etcdHealth(ctx, a.Bundle, a.Now())
 }
 
-// etcdHealth queries one member. A member that has run out of space still answers reads, so it
-// counts as healthy: writes fail with their own error.
+// etcdHealth queries the /health endpoint of the master's etcd member, through the SSH connection. keys provides
+// the CA and drover's client certificate. A member that has run out of space still answers reads, so it counts as
+// healthy: writes fail with their own error.
 func (m Master) etcdHealth(ctx context.Context, keys *trust.Bundle, now time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()

@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// Etcd returns a client of etcd that uses the connected masters. The caller must close it.
+// Etcd returns an etcd client that tunnels through the SSH connections to the masters. The caller must close it.
 func (a *Client) Etcd() (*etcd.Client, error) {
 	if !a.Exists() {
 		return nil, ErrNoCluster
@@ -36,9 +36,8 @@ func (a *Client) Etcd() (*etcd.Client, error) {
 	})
 }
 
-// ErrOutOfService means that a service was already out of service when it was checked, so that
-// stopping it loses nothing. A single check can be wrong, because a busy host may not answer in
-// time.
+// ErrOutOfService means that etcd or the Kubernetes API was already down when it was checked, so that stopping one
+// of its replicas loses nothing. A single check can be wrong, because a busy host may not answer in time.
 var ErrOutOfService = errors.New("it is out of service")
 
 // CanStopEtcd returns nil if etcd keeps its quorum while the member on a master is stopped. If there

@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/kube"
 )
 
-// Member is a host that the cluster knows, whether or not it is in the inventory.
+// Member is a host that has a Node object or is an etcd member, whether or not the inventory lists it.
 type Member struct {
 	Name    string
 	Address netip.Addr // invalid until its kubelet has reported it
@@ -39,8 +39,8 @@ func (a *Client) EtcdStatus(ctx context.Context) (etcd.Status, error) {
 	return client.Status(ctx)
 }
 
-// EtcdMembers returns etcd's members by name. A member that never started has no name and is left
-// out.
+// EtcdMembers returns etcd's members as listed by the first member that answers. That needs no quorum, so the list
+// may be stale. A member that never started has no name and is left out.
 func (a *Client) EtcdMembers(ctx context.Context) ([]Member, error) {
 	client, err := a.Etcd()
 	if err != nil {
@@ -71,6 +71,8 @@ func ofNodes(nodes []kube.NodeState) []Member {
 	return out
 }
 
+// excluded returns the text for Member.Excluded. The fields that end in ToRemove are only set if drover cordoned or
+// excluded the node in order to remove it; Cordoned is set for any cordon.
 func excluded(n kube.NodeState) string {
 	switch {
 	case !n.ExcludedToRemove && n.CordonedToRemove:

@@ -9,10 +9,10 @@ import (
 
 // snapshot caches query results for a Client that was returned by Client.Snapshot.
 type snapshot struct {
-	of *Client
+	of *Client // the original Client, which holds the connections
 
 	mu      sync.Mutex
-	answers map[string]func() (any, error)
+	answers map[string]func() (any, error) // by query key; each function runs its query once
 }
 
 // Snapshot returns a client that sends each query only once and caches the result. Use it to read the state of

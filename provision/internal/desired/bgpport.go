@@ -31,7 +31,8 @@ const (
 	askAgain = 5 * time.Second
 )
 
-// signed reports whether sessions with a BIG-IP have a password.
+// signed reports whether the BGP sessions with a BIG-IP have a TCP MD5 password: one from the inventory, or one
+// that only the cluster has and that drover keeps (Kept.Passwords).
 func (b *builder) signed(f5 inventory.BigIP) bool {
 	return f5.Password.IsSet() || slices.Contains(b.Kept.Passwords, f5.Name)
 }
@@ -64,6 +65,8 @@ func (b *builder) unansweredPeers(ctx context.Context, w resource.Env) string {
 	return strings.Join(out, "\n")
 }
 
+// peersWithoutAnswer returns a message for each host or BIG-IP that does not answer the BGP connections of the
+// named host.
 func (b *builder) peersWithoutAnswer(ctx context.Context, w resource.Env, name string) (out []string) {
 	shell, err := w.Host(name)
 	if err != nil {
@@ -95,7 +98,7 @@ func (b *builder) peersWithoutAnswer(ctx context.Context, w resource.Env, name s
 type blockage struct {
 	c      *inventory.Cluster
 	f5     inventory.BigIP
-	signed bool
+	signed bool      // the sessions have a BGP password
 	since  time.Time // when a session was first seen down
 	asked  time.Time // when BIRD was last queried on the affected hosts
 	from   time.Time // start of the period in which no queried host got an answer
@@ -139,7 +142,7 @@ func (p *blockage) explain(ctx context.Context, w resource.Env, found []bgp.Find
 	return err
 }
 
-// ask reads the state of the sessions on hosts.
+// ask queries BIRD on the hosts in down for their session with the BIG-IP, and updates p.words and p.from.
 func (p *blockage) ask(ctx context.Context, w resource.Env, down []inventory.Host) {
 	p.words = nil
 	silent := 0

@@ -19,9 +19,12 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// bigIPs adds the BGP configuration and sessions of the BIG-IPs that drover manages by SSH. For
-// BIG-IPs that are managed manually, it only waits for the sessions: see manualBigIP.
+// bigIPs adds the steps that configure BGP on each BIG-IP that drover manages by SSH, and that wait for its
+// sessions. For BIG-IPs that are managed manually, it only waits for the sessions: see manualBigIP. Unreachable
+// BIG-IPs (b.Away) are skipped.
 func (b *builder) bigIPs() {
+	// A node announces pod routes only after a first pod has run there. So the check of the sessions waits for a
+	// test pod on each node, and also for the steps that remove hosts (b.Gone).
 	proven := []plan.ID{resource.GateID(gateWorkloads)}
 	for _, h := range b.hosts(b.Cluster.KubeNodes) {
 		proven = append(proven, b.add(b.verifyNode(h, b.verifyNeeds(h))).ID)
@@ -51,9 +54,9 @@ func Peerings(in Inputs) []resource.Resource {
 	return b.out
 }
 
-// Balancers returns only the resources of each host's local API load balancer (HAProxy), if it has one, so that
-// its backends are exactly the current masters. If the release digests are known, it also returns each host's
-// Facter fact, which describes the resources that drover manages there.
+// Balancers returns only the resources of each host's local API load balancer (HAProxy), if it has one, so that its
+// backends are exactly the current masters. If the lock file with the digests of the downloads is loaded (in.Lock),
+// it also returns each host's Facter fact, which tells Puppet what drover manages there.
 func Balancers(in Inputs) ([]resource.Resource, error) {
 	b := newBuilder(in)
 	for _, h := range b.hosts(in.Cluster.Hosts()) {
@@ -67,6 +70,7 @@ func Balancers(in Inputs) ([]resource.Resource, error) {
 		if in.Lock.Files == nil || len(b.out) == before {
 			continue
 		}
+		// The fact has a digest of all resources of the host, but may only depend on those in this run.
 		whole := newBuilder(in)
 		if err := whole.all(h); err != nil {
 			return nil, err
@@ -85,7 +89,9 @@ func Balancers(in Inputs) ([]resource.Resource, error) {
 // NeighborsID returns the ID of the BGP configuration of a BIG-IP.
 func NeighborsID(f5 string) plan.ID { return plan.NewID(f5, "bgp", "neighbors") }
 
-// neighbors returns the BGP configuration of a BIG-IP.
+// neighbors returns the step that adds the missing lines to the BGP configuration of a BIG-IP. It waits for the
+// drain of hosts that are being removed (b.Drained). Cluster members that the inventory omits (b.Kept) remain
+// neighbors.
 func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 	peering := b.Kept.Peering(b.Cluster, f5)
 	return resource.Step{
@@ -122,11 +128,12 @@ func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 				return err
 			}
 			full := peering
-			full.Reveal, full.UID = true, b.Bundle.UID()
+			full.Reveal, full.UID = true, b.Bundle.UID() // Reveal: include the real BGP password
 			lines, err := missingConfig(now, full)
 			if err != nil {
 				return err
 			}
+			// Do not send the password if sudo would log it, unless the inventory waives that check.
 			if _, waived := b.Cluster.Preflight.Waiver("sudo-logs", f5.Name); f5.SSH.Become == inventory.BecomeSudo && f5.Password.IsSet() && !waived {
 				if err := survey.Unlogged(ctx, shell, "would have to be sent the BGP password"); err != nil {
 					return err
@@ -151,8 +158,8 @@ func missingConfig(seen facts.Snapshot, want bgp.Peering) ([]string, error) {
 	return bgp.Delta(seen.Texts[facts.RunningConfig], want)
 }
 
-// markExcluded marks the neighbors that are excluded from service addresses by a label of their Node, so
-// that no announcements are expected from them.
+// markExcluded clears Services on each neighbor whose Node has the label exclude-from-external-load-balancers. Such
+// a node does not announce Service addresses, so no such route is expected from it.
 func markExcluded(ctx context.Context, access *cluster.Client, p bgp.Peering) error {
 	states, err := access.NodeStates(ctx)
 	if err != nil {
@@ -213,6 +220,7 @@ func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 			return nil, err
 		}
 		found := bgp.Verify(peering, sessions, routes)
+		// FewPaths: the service network has fewer next hops than expected. Excluded nodes may explain that.
 		if slices.ContainsFunc(found, func(f bgp.Finding) bool { return f.Kind == bgp.FewPaths }) {
 			if err := markExcluded(ctx, access, peering); err != nil {
 				return nil, err

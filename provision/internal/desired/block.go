@@ -25,7 +25,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// testPodsByNode returns the nodes that have a test pod, from a run that is in progress or was interrupted.
+// testPodsByNode returns the nodes that have a test pod (see verifyNode), from a run that is in progress or was
+// interrupted.
 func testPodsByNode(ctx context.Context, access *cluster.Client) (map[string]bool, error) {
 	return cluster.Query(ctx, access, "proofs", func(ctx context.Context, api *kube.Client) (map[string]bool, error) {
 		pods, err := api.Owned(ctx, schema.GroupKind{Kind: "Pod"})
@@ -39,6 +40,7 @@ func testPodsByNode(ctx context.Context, access *cluster.Client) (map[string]boo
 	})
 }
 
+// The name of a test pod is testPodPrefix and the name of its node.
 const (
 	testPodPrefix    = "drover-proof-"
 	testPodNamespace = "kube-system"
@@ -53,8 +55,8 @@ func verifyNodeID(h inventory.Host) plan.ID { return plan.NewID(plan.ClusterHost
 // The pod makes Calico assign the node a block of pod addresses, without which the node would announce no
 // routes. An existing block does not prove that the node works, because blocks remain after a failed test.
 func (b *builder) verifyNode(h inventory.Host, needs []plan.ID) resource.Step {
-	var proven bool // true once this run has verified it
-	_, replaced := b.Former[h.Name]
+	var proven bool                 // true once this run has verified it
+	_, replaced := b.Former[h.Name] // a new machine takes over the name of a previous one
 	return resource.Step{
 		ID: verifyNodeID(h), Needs: needs, Want: plan.State{"block": "there"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
@@ -69,8 +71,8 @@ func (b *builder) verifyNode(h inventory.Host, needs []plan.ID) resource.Step {
 			if err != nil {
 				return nil, err
 			}
-			var wanted, aside bool
-			if !proven { // if this run verified the node, there is no need to read the result back
+			var wanted, aside bool // the node still needs the test; until then it announces no Service addresses
+			if !proven {           // if this run verified the node, there is no need to read the result back
 				if wanted, aside, err = seen.Cluster.Unverified(ctx, h.Name); err != nil {
 					return nil, err
 				}
@@ -168,7 +170,7 @@ func waitForAnswer(ctx context.Context, w resource.Env, pod *unstructured.Unstru
 	if len(w.Cluster.Masters) == 0 {
 		return errors.New("no master is connected")
 	}
-	from, by := w.Cluster.Masters[0], ""
+	from, by := w.Cluster.Masters[0], "" // by: a network policy that may block the connection
 	err := wait.For(ctx, wait.Condition{
 		What: fmt.Sprintf("the pod %s to answer %s", pod.GetName(), from.Name), Limit: answerLimit, Every: time.Second,
 		Check: func(ctx context.Context) error {
@@ -215,6 +217,7 @@ func blockingNetworkPolicy(ctx context.Context, api *kube.Client) (string, error
 	return "", nil
 }
 
+// testPod returns a pause pod that is bound to the host and tolerates all taints.
 func (b *builder) testPod(h inventory.Host) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": "Pod",

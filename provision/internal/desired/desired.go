@@ -18,7 +18,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// builder collects the resources.
+// builder collects the resources of a cluster: the files, certificates, binaries, systemd units and API objects
+// that the inventory asks for. Each has a plan.Item with its ID, wanted state and dependencies.
 type builder struct {
 	Inputs
 	out   []resource.Resource
@@ -26,9 +27,9 @@ type builder struct {
 	// the latest wanted state by kind and name; hosts that want the same share one map
 	wants  map[string]plan.State
 	kernel resource.Sysctls // the same on all hosts
-	// dependencies of the releases on the current host
+	// what must be done before programs (releases) are downloaded to the host that is being built
 	forReleases []plan.ID
-	// items and release versions of the current host
+	// the items and program versions of the host that is being built, for its Facter fact
 	own      []plan.Item
 	versions map[string]string
 	// the objects of Calico's release, and those that configure it
@@ -52,9 +53,10 @@ func Build(in Inputs) ([]resource.Resource, error) {
 	return set.Resources, err
 }
 
-// itemsPerHost is about how many resources a kube-node adds, with those in the API.
+// itemsPerHost is about how many resources a worker adds, including API objects. It only sizes a slice.
 const itemsPerHost = 34
 
+// buildSet is like Build, but also returns the plan items.
 func buildSet(in Inputs) (resource.Set, error) {
 	b := newBuilder(in)
 	if err := b.calico(); err != nil {
@@ -81,6 +83,7 @@ func buildSet(in Inputs) (resource.Set, error) {
 	return resource.Set{Resources: b.out, Items: b.items}, nil
 }
 
+// interrupted reports whether an earlier upgrade of the host was left unfinished.
 func (b *builder) interrupted(host string) bool { return b.Interrupted != nil && b.Interrupted(host) }
 
 // hosts returns those hosts that can be reached.
@@ -88,9 +91,10 @@ func (b *builder) hosts(all []inventory.Host) []inventory.Host {
 	return slices.DeleteFunc(slices.Clone(all), func(h inventory.Host) bool { return b.Away(h.Name) })
 }
 
+// add adds a resource and returns its plan item.
 func (b *builder) add(r resource.Resource) plan.Item {
 	if u, ok := r.(resource.Unit); ok {
-		u.Upgraded = b.Upgrade || b.interrupted(u.Host)
+		u.Upgraded = b.Upgrade || b.interrupted(u.Host) // if it fails to start, roll back to the old version
 		r = u.WithDigest()
 	}
 	item := r.Item()
@@ -117,13 +121,13 @@ func (b *builder) host(h inventory.Host) error {
 		return err
 	}
 	b.add(b.fact(h).WithDigest())
-	b.add(puppet.LeftDisabled(h.Name, b.Run))
+	b.add(puppet.LeftDisabled(h.Name, b.Run)) // re-enables a Puppet agent that an interrupted run left disabled
 	return nil
 }
 
-// versionsFiles adds the file on each master that records the versions of the components that run
-// from images. It is written after all of them run. If a version is later removed from the
-// inventory, the recorded one applies.
+// versionsFiles adds the file on each master that records the versions of the components that run from images. The
+// file is written after all of them run. If a version is later removed from the inventory, the recorded one
+// applies.
 func (b *builder) versionsFiles() {
 	needs := []plan.ID{resource.GateID(gateWorkloads)}
 	for _, h := range b.hosts(b.Cluster.Hosts()) {
@@ -134,16 +138,17 @@ func (b *builder) versionsFiles() {
 	}
 }
 
-// fact returns the Facter fact that describes the resources of the host.
+// fact returns the Facter fact through which Puppet learns what drover manages on the host.
 func (b *builder) fact(h inventory.Host) resource.Fact {
 	return resource.Fact{Host: h.Name, Cluster: b.Cluster.Name, Role: string(h.Role), Versions: b.versions, Own: b.own, Now: b.Now}
 }
 
+// all adds the packages, kernel settings and services of a host.
 func (b *builder) all(h inventory.Host) error {
 	packages := b.packages(h)
 	b.forReleases = nil
 	if b.Cluster.Artifacts.FanOut {
-		b.forReleases = packages // they include curl
+		b.forReleases = packages // hosts download from each other with curl, which is one of the packages
 	}
 	system, err := b.system(h, packages)
 	if err != nil {
@@ -165,7 +170,7 @@ func (b *builder) all(h inventory.Host) error {
 	return b.node(h, append(append(system, balancer...), runtime))
 }
 
-// files adds rendered files and returns them as inputs of a unit.
+// files adds rendered files. The returned items can be inputs of a unit, which restarts when an input changes.
 func (b *builder) files(h inventory.Host, files []rendering, needs ...plan.ID) []plan.Item {
 	var items []plan.Item
 	for _, f := range files {
@@ -239,7 +244,7 @@ func (b *builder) balancer(h inventory.Host, needs []plan.ID) ([]plan.ID, error)
 	if err != nil {
 		return nil, err
 	}
-	inputs := b.files(h, files, b.Emptied...)
+	inputs := b.files(h, files, b.Emptied...) // drop a leaving master only after its pods are deleted
 	if h.Role == inventory.RoleNode {
 		// On masters, controlPlane adds the CA certificate.
 		inputs = append(inputs, b.clusterCA(h))
@@ -256,11 +261,13 @@ func (b *builder) clusterCA(h inventory.Host) plan.Item {
 	return b.add(resource.Shared{Host: h.Name, File: pki.CAs()[0].Cert, Bundle: b.Bundle})
 }
 
+// sharedItem returns the plan item of a cluster-wide key or CA file that is added elsewhere, so that a unit can
+// have it as an input.
 func sharedItem(h inventory.Host, f pki.File) plan.Item {
 	return resource.Shared{Host: h.Name, File: f}.Item()
 }
 
-// certificates adds certificates and returns the named ones as inputs.
+// certificates adds those of certs that have one of the names, and returns their items.
 func (b *builder) certificates(h inventory.Host, certs []pki.Certificate, needs []plan.ID, names ...string) []plan.Item {
 	var items []plan.Item
 	for _, c := range certs {
@@ -296,7 +303,8 @@ func (b *builder) endpoint() string {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), manifests.LoadBalancerPort).String()
 }
 
-// trustCluster returns the data of the cluster that its certificates contain.
+// trustCluster returns the API addresses that certificates must name: the IP of the Service "kubernetes", and the
+// host of the inventory's endpoint.
 func (b *builder) trustCluster() pki.Cluster {
 	host, _, _ := strings.Cut(b.Cluster.API.Endpoint, ":")
 	return pki.Cluster{ServiceIP: b.Cluster.ServiceCIDR.Masked().Addr().Next(), Endpoint: host}

@@ -11,14 +11,16 @@ import (
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 
-// canStopEtcd checks that etcd keeps its quorum without the member on a master.
+// canStopEtcd returns the check that runs before etcd on a master is restarted: etcd must keep its quorum without
+// that member.
 func canStopEtcd(master string) func(context.Context, resource.Env) error {
 	return func(ctx context.Context, w resource.Env) error {
 		return waitForReplicas(ctx, func(ctx context.Context) error { return w.Cluster.CanStopEtcd(ctx, master) })
 	}
 }
 
-// canStopAPIServer checks that another API server is ready.
+// canStopAPIServer returns the check that runs before a master's API server is restarted: another API server must
+// be ready.
 func (b *builder) canStopAPIServer(master string) func(context.Context, resource.Env) error {
 	var others []string
 	for _, m := range b.Cluster.KubeMasters {
@@ -58,7 +60,7 @@ func waitForReplicas(ctx context.Context, check func(context.Context) error) err
 	}}, nil)
 	late := errors.As(err, new(*wait.TimeoutError))
 	switch {
-	case needed == nil && late:
+	case needed == nil && late: // every check found the service already down
 		return nil
 	case needed != nil && (late || errors.Is(err, needed)):
 		// Return only the reason, without the waiting time.

@@ -41,7 +41,8 @@ func (b *builder) unit(host, name string) explainer {
 	}
 }
 
-// masters returns an explainer for a systemd unit on the masters that fail the health check well.
+// masters returns an explainer for a systemd unit on each reachable master for which well, a health check, returns
+// an error.
 func (b *builder) masters(unit string, well func(a *cluster.Client, ctx context.Context, master string) error) explainer {
 	return func(ctx context.Context, w resource.Env) string {
 		var out []string

@@ -12,8 +12,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// formerNodesGone returns an error while the Node object of a replaced machine still exists. A replacement
-// machine reuses the name of the former one, so the old Node must be deleted first.
+// formerNodesGone returns an error while the Node object of a replaced machine still exists. A replacement machine
+// reuses the name of the former one, so the old Node must be deleted first. b.Former holds the replaced machines by
+// that name.
 func (b *builder) formerNodesGone(ctx context.Context, access *cluster.Client) error {
 	for _, name := range slices.Sorted(maps.Keys(b.Former)) {
 		former, err := b.Former[name].HasNode(ctx, access, name)
@@ -30,7 +31,7 @@ func (b *builder) formerNodesGone(ctx context.Context, access *cluster.Client) e
 // ignoreFormerNode wraps s, the step that creates the Node of a replacement machine. The returned step waits for
 // the removal of the former machine f, and treats f's Node, which has the same name, as absent.
 func ignoreFormerNode(s resource.Step, name string, f removal.Former) resource.Step {
-	s.Needs = slices.Concat(s.Needs, f.Gone)
+	s.Needs = slices.Concat(s.Needs, f.Gone) // f.Gone: the steps that remove the former machine
 	read := s.ReadState
 	s.ReadState = func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 		former, err := f.HasNode(ctx, seen.Cluster, name)

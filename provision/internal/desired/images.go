@@ -23,7 +23,7 @@ const pullLimit = 10 * time.Minute
 // images returns the step that pre-pulls the pause image and Calico's images on a new host while the masters
 // start, to save time. A failed pull is not an error, because the kubelet retries it.
 func (b *builder) images(h inventory.Host, containerd plan.ID) resource.Step {
-	tried := false
+	tried := false // one attempt counts as success, so that a failed pull does not fail the run
 	return resource.Step{
 		ID: plan.NewID(h.Name, "images", "network"), Needs: []plan.ID{containerd},
 		Want: plan.State{"images": "pulled"}, IsLarge: true,
@@ -52,7 +52,8 @@ func (b *builder) images(h inventory.Host, containerd plan.ID) resource.Step {
 	}
 }
 
-// pullScript pulls images into the kubelet's namespace, from the same mirrors.
+// pullScript pulls images into k8s.io, the containerd namespace that the kubelet uses. It reads containerd's hosts
+// directory, so that the same registry mirrors apply.
 const pullScript = `: drover-pull; ctr=$1 hosts=$2; shift 2
 for image; do
 	"$ctr" --namespace k8s.io images pull --hosts-dir "$hosts" "$image" >/dev/null || exit 1
@@ -61,7 +62,7 @@ done`
 // networkImages returns the images that a host needs before its first pod gets an address.
 func (b *builder) networkImages() []string {
 	images := []string{b.Lock.Image(b.Cluster, artifact.PauseImage(b.Cluster))}
-	for _, o := range b.release {
+	for _, o := range b.release { // the objects of Calico's release manifest
 		if o.GetKind() == "DaemonSet" {
 			images = append(images, calico.Images([]*unstructured.Unstructured{o})...)
 		}

@@ -15,7 +15,7 @@ import (
 // Inputs holds the data from which Build computes a cluster's resources: its files, units and API objects.
 type Inputs struct {
 	Cluster *inventory.Cluster
-	Lock    artifact.Lock
+	Lock    artifact.Lock // the lock file, which pins the digests of downloads and images
 	// Bundle holds the cluster's CAs and shared keys. It may be empty while the resources are built: it is only
 	// read when they are observed or applied.
 	Bundle *trust.Bundle
@@ -24,7 +24,7 @@ type Inputs struct {
 	// NewCluster reports whether drover creates a new etcd cluster on the masters of the inventory.
 	// It is only called when resources are applied, because it may not be known before.
 	NewCluster func() bool
-	Kept       Kept
+	Kept       Kept // cluster members that the inventory omits, and that stay connected
 	Joins
 	// Away reports whether a host cannot be reached. Such a host has no resources of its own.
 	Away func(name string) bool
@@ -47,11 +47,11 @@ type Inputs struct {
 type Releases struct {
 	// Verify means that the digests of all installed files are checked.
 	Verify bool
-	// Installed returns the version of a program that a member of the cluster has, and the digest of its release.
-	// Both are empty if it has none. It is nil until the hosts have been probed.
+	// Installed returns the version of a program on a cluster member, and the digest of the download that it came
+	// from. Both are empty if the host lacks the program. Installed is nil until the hosts have been probed.
 	Installed func(host, program string) (version, digest string)
-	// Interrupted reports whether an upgrade of a host was interrupted: then its units can go back to their former
-	// versions. It is nil until the hosts have been probed.
+	// Interrupted reports whether an earlier upgrade of a host was left unfinished. Units that fail to start there
+	// are rolled back to their former versions. Interrupted is nil until the hosts have been probed.
 	Interrupted func(host string) bool
 	// Upgrade means that all hosts get the cluster's versions. Otherwise each host keeps its own.
 	Upgrade bool
@@ -72,8 +72,8 @@ type Removals struct {
 type Joins struct {
 	// Joining are the masters that join an existing etcd cluster, in order.
 	Joining []identity.Joiner
-	// StaleLearners are learners that never started and never will. They are removed before a master
-	// joins.
+	// StaleLearners are etcd learners that an interrupted run added and that will never start. They are removed
+	// before a master joins, because etcd accepts only one learner at a time.
 	StaleLearners []etcd.Member
 	// Former are the Nodes of previous machines, by the name that a new machine takes over.
 	Former map[string]removal.Former

@@ -62,7 +62,8 @@ func (b *builder) etcdJoin(h inventory.Host) resource.Step {
 	}
 }
 
-// initialMembers returns the initial cluster settings of a member without data.
+// initialMembers returns the initial-cluster settings of an etcd member without data. That is only valid for a
+// master that joins (b.joiner) or is part of a new cluster; for any other it returns an error.
 func (b *builder) initialMembers(ctx context.Context, w resource.Env, h inventory.Host) (manifests.EtcdJoin, error) {
 	if j := b.joiner(h.Name); j != nil {
 		return b.joinOf(ctx, w, h, j)
@@ -83,8 +84,9 @@ func (b *builder) initialMembers(ctx context.Context, w resource.Env, h inventor
 // etcdToken returns the token that distinguishes the members of different clusters.
 func (b *builder) etcdToken() string { return b.Cluster.Name + "-" + b.Bundle.UID() }
 
-// finishEtcdJoin deletes the initial cluster settings once there is a quorum, and records that the host
-// belongs to the cluster. After that, no new etcd cluster is created on this host.
+// finishEtcdJoin returns the step that writes a master's membership file and deletes etcd's initial-cluster
+// settings once there is a quorum. After that, drover never bootstraps a new etcd cluster on this host. The state
+// key "beginning" stands for these settings: it is "over" once they are deleted.
 func (b *builder) finishEtcdJoin(h inventory.Host, unit plan.ID) resource.Step {
 	s := b.membership(h)
 	s.Needs = []plan.ID{unit, b.quorumOfEtcd(h)}
@@ -166,8 +168,8 @@ const (
 	kubeletServerCert = manifests.KubeletPKIDir + "/kubelet-server-current.pem"
 )
 
-// join writes the kubelet's credentials, so that no certificate request has to be approved when it
-// joins. joining reports whether this run has written them.
+// join returns the step that writes the kubelet's credentials, so that no certificate request has to be approved
+// when the kubelet joins. joining reports whether this run has written them.
 func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, joining func() bool) {
 	given := false
 	return resource.Step{
@@ -253,12 +255,13 @@ func restartKubelet(ctx context.Context, w resource.Env, h inventory.Host) error
 	return err
 }
 
+// remove deletes a file on a host.
 func remove(ctx context.Context, w resource.Env, hostname, path string) error {
 	out, err := w.Host(hostname)
 	if err != nil {
 		return err
 	}
-	w.DiscardProbe()
+	w.DiscardProbe() // the host state that was read with the previous write is about to be outdated
 	_, err = out.Run(ctx, host.Cmd{Argv: []string{"rm", "-f", "--", path}})
 	return err
 }

@@ -18,7 +18,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// joiner returns how a master joins, or nil if it is a member already or part of a new cluster.
+// joiner returns the details of a master that joins an existing etcd cluster in this run. It returns nil if the
+// master is a member already or part of a new cluster.
 func (b *builder) joiner(name string) *identity.Joiner {
 	if i := slices.IndexFunc(b.Joining, func(j identity.Joiner) bool { return j.Name == name }); i >= 0 {
 		return &b.Joining[i]
@@ -52,6 +53,9 @@ func (b *builder) joinEtcd(h inventory.Host, j *identity.Joiner, ready []plan.ID
 	if i := slices.IndexFunc(b.Joining, func(o identity.Joiner) bool { return o.Name == h.Name }); i > 0 {
 		ready = append(ready, voteID(b.Joining[i-1].Name))
 	}
+	// j.Former is the etcd member of the machine that this master replaces, if any. The steps run in sequence: take
+	// a snapshot (not stored on that machine), remove that machine, remove learners that never started, and add the
+	// new learner.
 	former := func(m etcd.Member) bool { return j.Former != nil && m.ID == j.Former.ID }
 	first := b.add(voting.Snapshot(j.Name, b.Now, former, ready...)).ID
 	for _, step := range removal.PreviousMaster(*j, h.Address, first) {
@@ -66,7 +70,7 @@ func (b *builder) joinEtcd(h inventory.Host, j *identity.Joiner, ready []plan.ID
 	b.add(b.promote(h, j))
 }
 
-// addLearner adds a master to etcd without a vote.
+// addLearner returns the step that adds a master to etcd as a learner, a member without a vote.
 func (b *builder) addLearner(h inventory.Host, j *identity.Joiner, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: learnerID(h.Name), Needs: needs, Want: plan.State{"member": "known"},
@@ -131,8 +135,8 @@ func isNewMember(j *identity.Joiner, h inventory.Host) func(etcd.Member) bool {
 	}
 }
 
-// joinOf returns the initial cluster settings of a joining member. They must list exactly the
-// current members, or etcd refuses to start.
+// joinOf returns the initial-cluster settings of a joining member. They must list exactly the current members, or
+// etcd refuses to start.
 func (b *builder) joinOf(ctx context.Context, w resource.Env, h inventory.Host, j *identity.Joiner) (manifests.EtcdJoin, error) {
 	join := manifests.EtcdJoin{Token: b.etcdToken(), Members: map[string]netip.Addr{}}
 	members, err := w.Cluster.EtcdQuorumMembers(ctx)

@@ -13,7 +13,8 @@ import (
 // backends and BGP neighbors, so that an accidentally omitted inventory file disconnects no host.
 type Kept struct {
 	Members []cluster.Member
-	// Known are the addresses of all members, including those that are being removed.
+	// Known are the addresses of all members, including those that are being removed. They identify the BGP
+	// neighbors of a BIG-IP that belong to this cluster.
 	Known []netip.Addr
 	// Passwords names the BIG-IPs whose BGP sessions have a password that the inventory does not contain.
 	Passwords []string
@@ -24,7 +25,8 @@ type Kept struct {
 // Empty reports whether all members are in the inventory.
 func (k Kept) Empty() bool { return len(k.Members) == 0 && !k.Unknown }
 
-// Backends returns the API servers that the load balancers of hosts use.
+// Backends returns the API servers for each host's local load balancer: the masters of the inventory, and the kept
+// ones.
 func (k Kept) Backends(c *inventory.Cluster) []manifests.Backend {
 	var out []manifests.Backend
 	for _, m := range c.KubeMasters {
@@ -41,7 +43,7 @@ func (k Kept) Backends(c *inventory.Cluster) []manifests.Backend {
 // Peering returns the BGP peering that a BIG-IP should have with the cluster.
 func (k Kept) Peering(c *inventory.Cluster, f5 inventory.BigIP) bgp.Peering {
 	p := bgp.New(c, f5)
-	p.Keep, p.Known = k.Unknown, k.Known
+	p.Keep, p.Known = k.Unknown, k.Known // Keep: remove no neighbor, since the member list may be incomplete
 	for _, m := range k.Members {
 		if notInInventory(c, m) {
 			p.Neighbors = append(p.Neighbors, bgp.Neighbor{Name: m.Name, Address: m.Address, Services: !m.Master, Kept: true})

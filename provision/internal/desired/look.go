@@ -6,8 +6,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/resource"
 )
 
-// Hosts returns only the resources on hosts. It needs neither the lock file nor Calico's manifest,
-// so that a reset works without them.
+// Hosts returns the resources that the inventory asks for on the reachable hosts, such as files and systemd units,
+// without API objects. It needs neither the lock file (the pinned digests of downloads) nor Calico's manifest, so
+// that `drover reset` works without them.
 func Hosts(in Inputs) ([]resource.Resource, error) {
 	b := newBuilder(in)
 	for _, h := range b.hosts(in.Cluster.Hosts()) {
@@ -24,6 +25,7 @@ func Hosts(in Inputs) ([]resource.Resource, error) {
 // that load balancer, may have been set after the installation.
 func Installed(in Inputs) ([]resource.Resource, error) {
 	var all []resource.Resource
+	// Any endpoint turns the load balancer off, so a placeholder will do.
 	for _, endpoint := range []string{"", cmp.Or(in.Cluster.API.Endpoint, "any.example.net:6443")} {
 		other := *in.Cluster
 		other.API.Endpoint = endpoint

@@ -133,15 +133,16 @@ func throttle(every time.Duration, tell func(string)) func(string) {
 	}
 }
 
-// ByHand returns the state of each manually configured BIG-IP, from the sessions in a plan and the
-// outcomes of a run, if there was one.
+// ByHand reports, for each manually configured BIG-IP, which hosts have a BGP session with it, and the commands
+// that the operator must enter there for the others. It uses the session steps of the plan p and, if the plan was
+// applied, their outcomes in run.
 func ByHand(c *inventory.Cluster, p plan.Plan, run []report.Outcome) []plan.ByHand {
 	if !slices.ContainsFunc(c.BigIPs, func(f5 inventory.BigIP) bool { return f5.Manage == inventory.ManageManual }) {
 		return nil
 	}
 	up := map[plan.ID]bool{}
 	for _, change := range p.Changes {
-		up[change.ID] = change.Action == plan.NoOp
+		up[change.ID] = change.Action == plan.NoOp // nothing to wait for: the session was established
 	}
 	for _, o := range run {
 		up[o.Change.ID] = o.Kind == report.Done
@@ -153,6 +154,7 @@ func ByHand(c *inventory.Cluster, p plan.Plan, run []report.Outcome) []plan.ByHa
 		}
 		one := plan.ByHand{BigIP: f5.Name, Up: []string{}, Missing: []string{}, WaitSeconds: int64(f5.Wait)}
 		for _, h := range c.Hosts() {
+			// Unreachable hosts have no session step, and go into neither list.
 			switch yes, asked := up[sessionID(h, f5)]; {
 			case yes:
 				one.Up = append(one.Up, h.Name)

@@ -36,6 +36,8 @@ func (b *builder) controlPlane(h inventory.Host, system []plan.ID) error {
 	return b.scheduler(h)
 }
 
+// etcd adds a master's etcd member. system lists the host's packages and kernel settings, which must come first.
+// Units with the same Serial are restarted one host at a time.
 func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
 	etcd := manifests.Etcd{Service: b.service(b.Cluster.Etcd.ExtraArgs), Name: h.Name, Address: h.Address}
 	files, err := b.Rendered.all(etcd, etcd.Files)
@@ -44,7 +46,7 @@ func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
 	}
 	certs := b.certificates(h, pki.MasterCertificates(b.trustCluster(), pki.Host{Name: h.Name, Address: h.Address}), nil,
 		"etcd/server", "etcd/peer", "etcd/healthcheck-client")
-	begin := b.etcdJoin(h)
+	begin := b.etcdJoin(h) // the step that writes etcd's initial-cluster settings
 	var first []plan.ID
 	if b.joiner(h.Name) == nil { // on a joining master, the order is reversed: begin waits for the files
 		first = []plan.ID{begin.ID}
@@ -55,7 +57,7 @@ func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
 	// All keys must be on the host before etcd starts: an interrupted run would otherwise leave a
 	// cluster that cannot be completed.
 	begin.Needs = append(begin.Needs, resource.FileID(h.Name, trust.Seal().Path))
-	if j := b.joiner(h.Name); j != nil {
+	if j := b.joiner(h.Name); j != nil { // the master joins an existing etcd cluster, first as a learner
 		ready := slices.Concat(system, begin.Needs, []plan.ID{data.ID}, ids(inputs))
 		begin.Needs = append(begin.Needs, learnerID(h.Name))
 		b.joinEtcd(h, j, ready)
@@ -68,6 +70,7 @@ func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
 	return nil
 }
 
+// caFile returns the certificate file of one of the cluster's CAs.
 func caFile(name pki.CAName) pki.File {
 	for _, ca := range pki.CAs() {
 		if ca.Name == name {
@@ -77,6 +80,7 @@ func caFile(name pki.CAName) pki.File {
 	panic(fmt.Sprintf("desired: no authority %s", name)) // all names are constants
 }
 
+// apiServer adds a master's API server, which uses only the etcd member on the same host.
 func (b *builder) apiServer(h inventory.Host) error {
 	server := manifests.APIServer{
 		Service: b.service(b.Cluster.APIServer.ExtraArgs), Address: h.Address, ServiceCIDR: b.Cluster.ServiceCIDR,

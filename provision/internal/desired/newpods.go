@@ -26,8 +26,8 @@ const (
 	livenessFailures = 2
 )
 
-// keepRunning adjusts the wanted workload manifest, set, to the live object in the cluster, so that applying it
-// does not restart pods over differences that do not matter.
+// keepRunning adjusts set, the wanted manifest of one of drover's Deployments or DaemonSets, to the live object in
+// the cluster, so that applying it does not restart pods over differences that do not matter.
 func keepRunning(ctx context.Context, api getter, set *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	live, err := api.Get(ctx, kube.Ref{Key: kube.KeyOf(set), Version: set.GroupVersionKind().Version})
 	if err != nil {

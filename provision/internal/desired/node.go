@@ -25,9 +25,12 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// containerd adds the files, binaries and systemd unit of a host's container runtime, and returns the unit's ID.
+// containerd adds the files, binaries and systemd unit of a host's container runtime, and returns the unit's ID. A
+// change to one of a unit's Inputs restarts the unit; its Needs only have to be done first.
 func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error) {
 	c := manifests.Containerd{Service: b.service(nil), SandboxImage: artifact.PauseImage(b.Cluster), CgroupDriver: b.cgroupDriver()}
+	// If the lock file pins the pause image, use the name under which containerd stores it: NAME@DIGEST. The
+	// kubelet would garbage-collect the image if the configured name differed.
 	if locked := b.Lock.Image(b.Cluster, c.SandboxImage); locked != c.SandboxImage {
 		c.SandboxImage, c.SandboxTag = artifact.Pulled(locked), c.SandboxImage
 	}
@@ -85,6 +88,8 @@ func (b *builder) node(h inventory.Host, needs []plan.ID) error {
 // and old state only after they have reported that they run.
 const minUptime = 5 * time.Second
 
+// kubelet adds the kubelet's files, binary, credentials and unit. Restarts roll out host by host (Serial), and on
+// several hosts at once after the first success (RampUp).
 func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	kubelet := manifests.Kubelet{
 		Service: b.service(h.Kubelet.ExtraArgs), ClusterDNS: b.dns(),
@@ -99,6 +104,7 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	if err != nil {
 		return err
 	}
+	// Set these only now, so that hosts with equal settings share one cached rendering of the file above.
 	kubelet.NodeName, kubelet.NodeIP = h.Name, h.Address
 	unit, err := b.Rendered.one(kubelet, kubelet.Unit)
 	if err != nil {
@@ -110,7 +116,7 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 		b.clusterCA(h) // without an API endpoint, balancer has already added the CA certificate
 	}
 	inputs := slices.Concat(b.files(h, files), b.releases(h, artifact.NodeReleases(b.Cluster), "kubelet"), []plan.Item{ca})
-	// The kubelet's start deadline, joinLimit, includes the time that it takes to join the cluster.
+	// This master replaces another machine, whose etcd member is j.Former.
 	if j := b.joiner(h.Name); j != nil && j.Former != nil {
 		// The credentials of a kubelet mark the host as joined. On a new machine they are written
 		// only after the member of the previous machine was removed.
@@ -118,11 +124,13 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	}
 	join, joining := b.join(h, append(slices.Clone(needs), ids(inputs)...))
 	b.add(join)
+	// Record the cluster in the host's membership file. On a master, finishEtcdJoin does that.
 	if h.Role == inventory.RoleNode {
 		s := b.membership(h)
 		s.Needs = []plan.ID{kubeletID(h)}
 		b.add(s)
 	}
+	// The kubelet's start deadline, joinLimit, includes the time that it takes to join the cluster.
 	b.add(resource.Unit{Host: h.Name, Name: manifests.KubeletUnit, Inputs: inputs, Needs: append(needs, join.ID), Deadline: joinLimit,
 		Serial: "kubelet", RampUp: true, MinUptime: minUptime, CheckDisruption: canRestartKubelet(h), Hooks: resource.Hooks{Prepare: resetPolicies(h)},
 		Ready: nodeReady(h.Name, joining, b.Upgrade && !b.interrupted(h.Name)),
@@ -181,6 +189,7 @@ func nodeID(h inventory.Host) plan.ID { return plan.NewID(plan.ClusterHost, "nod
 // nodeObject adds the Node of a host. Kubelets do not register themselves, so that a removed
 // machine cannot rejoin by itself.
 func (b *builder) nodeObject(h inventory.Host) resource.Step {
+	// A new worker is Unverified until a test pod has run on it.
 	want := kube.Node{Name: h.Name, Arch: "amd64", Labels: maps.Clone(h.Labels), Unverified: h.Role == inventory.RoleNode}
 	if want.Labels == nil {
 		want.Labels = map[string]string{}
@@ -213,7 +222,9 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 		},
 		Perform: func(ctx context.Context, w resource.Env, c plan.Change) error {
 			want := want
-			want.Excluded = !b.NewCluster() // a new cluster has no clients yet
+			// Until it is verified, a new node announces no Service addresses. That is not needed in a new cluster,
+			// which has no clients yet.
+			want.Excluded = !b.NewCluster()
 			err := wait.For(ctx, wait.Condition{
 				What: "the API to accept Node " + h.Name, Limit: nodeLimit,
 				Check: func(ctx context.Context) error {
@@ -224,12 +235,14 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 					return api.ApplyNode(ctx, want)
 				},
 			}, w.Waiting)
+			// Only a Node that was just created in an existing cluster can have a kubelet that is waiting for it.
 			if err != nil || c.Before != nil || b.NewCluster() || w.Hosts[h.Name] == nil {
 				return err
 			}
 			return restartIfActive(ctx, w, h)
 		},
 	}
+	// If this machine replaces another one (a master here, a worker below), the old Node must be deleted first.
 	if j := b.joiner(h.Name); j != nil && j.FormerNode != "" {
 		return ignoreFormerNode(step, h.Name, removal.Former{UID: j.FormerNode, Gone: []plan.ID{removal.FormerNodeID(h.Name)}})
 	}

@@ -18,7 +18,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// objects adds the API objects.
+// objects adds the Kubernetes objects that drover manages: namespaces, RBAC, CoreDNS and Calico. They wait for
+// gateAPI. A gate is a plan item that waits for a condition, here for a ready API server.
 func (b *builder) objects() error {
 	after := []plan.ID{resource.GateID(gateAPI)}
 	rbac, err := manifests.RBAC()
@@ -44,7 +45,8 @@ func (b *builder) objects() error {
 	return nil
 }
 
-// calico reads Calico's release manifest and creates the objects that configure it.
+// calico prepares Calico's objects: b.release from its release manifest, and b.network, which configures it. If
+// there is a Secret with BGP passwords, it is both b.passwords and part of b.network.
 func (b *builder) calico() (err error) {
 	image := func(ref string) string { return b.Lock.Image(b.Cluster, ref) }
 	if b.release, err = b.Rendered.calico(b.CalicoManifest, calico.Options{Endpoint: b.Cluster.API.Endpoint, Image: image}); err != nil {
@@ -73,6 +75,7 @@ func (b *builder) calicoIDs() []plan.ID {
 	return out
 }
 
+// apply adds drover's own manifests, labeled as managed by drover, and returns their IDs.
 func (b *builder) apply(objs []manifests.Object, needs []plan.ID) []plan.ID {
 	var list []*unstructured.Unstructured
 	for _, o := range objs {
@@ -85,11 +88,14 @@ func (b *builder) apply(objs []manifests.Object, needs []plan.ID) []plan.ID {
 	return b.applyAll(list, needs)
 }
 
+// applyAll adds objects and returns their IDs. Some get a Complete hook, which preserves parts of the live object:
+// BGP passwords that the inventory omits, and pod settings whose change would only cause restarts.
 func (b *builder) applyAll(objs []*unstructured.Unstructured, needs []plan.ID) []plan.ID {
 	var out []plan.ID
 	for _, o := range objs {
 		r := resource.Object{Object: o, Needs: needs}
-		// A change would affect hosts that are not part of this run.
+		// If the run is limited to some hosts (b.Only), leave existing Calico and CoreDNS workloads and the rest of
+		// Calico's release as they are: a change would affect the other hosts too.
 		r.Leave = b.Only != nil && (slices.Contains(b.release, o) || slices.Contains(workloads(), kube.KeyOf(o)))
 		switch {
 		case o.GetKind() == "BGPConfiguration":
@@ -129,7 +135,8 @@ func workloads() []kube.Key {
 	}
 }
 
-// workloads waits until drover's workloads run.
+// workloads adds the gate that waits until Calico and CoreDNS run on all reachable hosts. Anew replaces Check if
+// the API was down during planning: pod states then only count after new heartbeats of the nodes.
 func (b *builder) workloads(needs []plan.ID) {
 	keys := workloads()
 	var there, away []string

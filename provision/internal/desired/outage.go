@@ -33,7 +33,7 @@ func leaseVersions(ctx context.Context, c *cluster.Client) (map[string]string, e
 const leaseInterval = time.Second
 
 // afterHeartbeats returns a factory of checks. Each check fails until every node has renewed its Lease since the
-// check was first called. From then on it returns the result of then.
+// check was first called. After that, it delegates to the check in the parameter then.
 func afterHeartbeats(nodes []string, read readLeases, then check) func() check {
 	return func() check {
 		var first map[string]string
@@ -59,7 +59,8 @@ func afterHeartbeats(nodes []string, read readLeases, then check) func() check {
 	}
 }
 
-// podsReady returns an error if a pod of these workloads is not ready on a node that can be reached.
+// podsReady returns an error if a pod of the workloads in keys is not ready. Pods on the unreachable nodes in away
+// are ignored.
 func podsReady(ctx context.Context, c *cluster.Client, away []string, keys []kube.Key) error {
 	api, err := c.API(ctx)
 	if err != nil {

@@ -30,6 +30,7 @@ func withKeptPasswords(ctx context.Context, api getter, secret *unstructured.Uns
 	}
 	whole := secret.DeepCopy()
 	for name, password := range have {
+		// The inventory sets this password, or explicitly removes it (NoPassword).
 		if slices.ContainsFunc(named, func(f5 inventory.BigIP) bool { return f5.Name == name && (f5.Password.IsSet() || f5.NoPassword) }) {
 			continue
 		}

@@ -22,8 +22,8 @@ import (
 type policy struct {
 	setting      string // field in the kubelet's configuration
 	flag         string // flag that overrides the field
-	file         string
-	defaultValue string // default value
+	file         string // the kubelet's state file
+	defaultValue string // the kubelet's policy if neither field nor flag is set
 }
 
 var kubeletPolicies = [...]policy{
@@ -53,8 +53,8 @@ func resetPolicies(h inventory.Host) string {
 	return b.String()
 }
 
-// canRestartKubelet checks whether a kubelet may restart. With a changed policy, it may only if no pods
-// run on the node.
+// canRestartKubelet returns the check that runs before a kubelet is restarted. If a policy changes, the check fails
+// until the node is drained.
 func canRestartKubelet(h inventory.Host) func(context.Context, resource.Env) error {
 	return func(ctx context.Context, w resource.Env) error {
 		on, err := w.Host(h.Name)
@@ -73,7 +73,7 @@ func canRestartKubelet(h inventory.Host) func(context.Context, resource.Env) err
 			if err != nil {
 				return err
 			}
-			pods, err := api.Leaving(ctx, h.Name)
+			pods, err := api.Leaving(ctx, h.Name) // the pods that a drain would evict
 			if err != nil {
 				return err
 			}

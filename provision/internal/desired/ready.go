@@ -14,17 +14,19 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// apiReady checks one master's API server after each start.
+// apiReady returns the Ready hook for the systemd unit of a master's API server. Such a hook is called before the
+// unit starts, and returns the check that is polled afterwards, or nil for none.
 func apiReady(master string) func(context.Context, resource.Env, plan.Action) func(context.Context) error {
 	return func(_ context.Context, w resource.Env, _ plan.Action) func(context.Context) error {
 		return func(ctx context.Context) error { return w.Cluster.Ready(ctx, master) }
 	}
 }
 
-// nodeReady checks a node after its kubelet was restarted. The API reports a node as Ready for most
-// of a minute after its kubelet has stopped, so the check waits for a new heartbeat. A kubelet that
-// joins is not checked: its node becomes Ready later, with Calico, and a gate waits for that. With asBefore, a node
-// that was not Ready before the restart need not be Ready after it.
+// nodeReady returns the Ready hook for a kubelet. The API reports a node as Ready for most of a minute after its
+// kubelet has stopped, so the check waits for a new heartbeat.
+//
+// A kubelet that joins is not checked: its node becomes Ready later, with Calico, and gateNodes waits for that.
+// With asBefore, as in an upgrade, a node that was not Ready before the restart need not be Ready after it.
 func nodeReady(node string, joining func() bool, asBefore bool) func(context.Context, resource.Env, plan.Action) func(context.Context) error {
 	return func(ctx context.Context, w resource.Env, a plan.Action) func(context.Context) error {
 		if a == plan.Create || joining() {
@@ -59,7 +61,8 @@ func nodeReady(node string, joining func() bool, asBefore bool) func(context.Con
 	}
 }
 
-// The names of the gates.
+// The names of the gates. A gate is a plan item that changes nothing: it waits for a cluster-wide condition, and
+// other resources can depend on it.
 const (
 	gateEtcd      = "etcd"
 	gateAPI       = "api"
@@ -70,11 +73,12 @@ const (
 // readyLimit is how long nodes may take to become Ready.
 const readyLimit = 5 * time.Minute
 
-// gates adds the conditions that other resources depend on.
+// gates adds the gates for etcd's quorum, a ready API server, and all reachable nodes being Ready.
 func (b *builder) gates() {
 	var etcds, apis, kubelets []plan.ID
 	var names []string
-	joining := slices.Clone(b.Leaving) // their etcd need not be healthy
+	// The masters whose etcd need not be healthy: those that are being removed, and those that have yet to join.
+	joining := slices.Clone(b.Leaving)
 	for _, j := range b.Joining {
 		joining = append(joining, j.Name)
 	}
@@ -100,6 +104,7 @@ func (b *builder) gates() {
 		}
 		return c.NodesReady(ctx, names...)
 	}
+	// Anew replaces Check if the API was down during planning, because it may then report outdated states.
 	b.add(resource.Gate{Name: gateNodes, What: "all nodes to be Ready", Limit: readyLimit, Needs: append(kubelets, b.calicoIDs()...),
 		Check: ready, Anew: afterHeartbeats(names, leaseVersions, ready), Explain: b.unreadyNodes})
 }

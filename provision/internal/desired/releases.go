@@ -24,6 +24,7 @@ func (b *builder) releases(h inventory.Host, from []artifact.Release, components
 			URL: artifact.URL(b.Cluster, r), SHA256: digest,
 			Needs: b.forReleases, Push: b.Cluster.Artifacts.Pull == inventory.PullPush, Verify: b.Verify,
 		}
+		// Install the new version next to the one in use first, so that the second resource only switches over.
 		if b.replaces(h, r) {
 			staged := b.add(resource.Release{Artifact: a})
 			a.Staged, a.Needs = true, []plan.ID{staged.ID}
@@ -36,7 +37,7 @@ func (b *builder) releases(h inventory.Host, from []artifact.Release, components
 // wantedRelease returns the release to install on a host, and its digest. Unless this run is an upgrade, a host
 // keeps the version that it already has.
 func (b *builder) wantedRelease(h inventory.Host, r artifact.Release) (artifact.Release, string) {
-	locked := b.Lock.Files[r.Path]
+	locked := b.Lock.Files[r.Path] // the digest that the lock file pins, or ""
 	if b.Installed != nil && !b.Upgrade {
 		has, digest := b.Installed(h.Name, r.Component)
 		switch {

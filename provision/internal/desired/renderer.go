@@ -6,11 +6,12 @@ import (
 	"github.com/droverctl/drover/provision/internal/resource"
 )
 
-// Renderer computes the desired resources from an inventory.
+// Renderer computes the resources that an inventory asks for: files, systemd units, API objects and so on.
 type Renderer struct {
 	Inputs
-	// Before caches the resources computed before the hosts were probed. It is nil if they must be recomputed
-	// with the results of the probes.
+	// Before holds the resources that were computed before the hosts' state was read, in order to know what to
+	// read. All reuses them. Before is nil if they must be recomputed, for example in an upgrade or if a host is
+	// unreachable.
 	Before *resource.Set
 }
 

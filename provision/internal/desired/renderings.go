@@ -17,14 +17,15 @@ type Renderings struct {
 	release []*unstructured.Unstructured // the patched objects of Calico's release
 }
 
-// rendering is a rendered file. digest is computed after manifests.Former has converted the content.
-// ownDigest is the digest of the unconverted content, and is empty if the two are equal.
+// rendering is a rendered file with its digests. digest is that of the equivalent form that older versions of
+// drover wrote (manifests.Former). Files are compared by it, so that upgrading drover restarts no service.
+// ownDigest is the digest of the actual content, and is empty if the two are equal.
 type rendering struct {
 	manifests.File
 	digest, ownDigest string
 }
 
-// all returns the files that are rendered from a value.
+// all returns the result of render, cached under from, the value that determines the files' content.
 func (r *Renderings) all(from any, render func() ([]manifests.File, error)) ([]rendering, error) {
 	// The printed form, with the type and sorted maps, identifies a value.
 	key := fmt.Sprintf("%T %+v", from, from)
@@ -49,7 +50,7 @@ func (r *Renderings) all(from any, render func() ([]manifests.File, error)) ([]r
 	return out, nil
 }
 
-// one returns the only file that is rendered from a value.
+// one is like all, for a single file.
 func (r *Renderings) one(from any, render func() (manifests.File, error)) (rendering, error) {
 	files, err := r.all(from, func() ([]manifests.File, error) {
 		f, err := render()

@@ -18,7 +18,7 @@ import (
 // connections and forwards them to pods on any node, so this first waits until it has routes to the pods of all
 // other nodes. Routes that the masters also lack are reported but not waited for.
 func (b *builder) includeInServices(ctx context.Context, w resource.Env, name string) error {
-	var nobodys []string
+	var nobodys []string // pod networks to which no master has a route either
 	err := wait.For(ctx, wait.Condition{
 		What: name + " to have routes to the pods on the other nodes", Limit: answerLimit, Every: time.Second,
 		Check: func(ctx context.Context) (err error) {
@@ -57,6 +57,7 @@ func (b *builder) missingRoutes(ctx context.Context, w resource.Env, name string
 	var masters map[netip.Prefix]bool // only read if a route is missing
 	for _, n := range states {
 		for _, block := range blocks.Announced(n.Name) {
+			// Trouble is set if the other node is not Ready; no route to it is expected then.
 			if n.Name == name || n.Trouble != "" || has[block] {
 				continue
 			}

@@ -14,7 +14,7 @@ import (
 // started. Such a learner blocks other masters from joining. The step fails if the learner has started since the
 // plan was made.
 func removeStaleLearner(m etcd.Member, needs ...plan.ID) resource.Step {
-	at := "nowhere"
+	at := "nowhere" // the learner has no name, so its address goes into the step's ID
 	if a := m.Address(); a.IsValid() {
 		at = a.String()
 	}
@@ -25,7 +25,7 @@ func removeStaleLearner(m etcd.Member, needs ...plan.ID) resource.Step {
 		if now == nil || err != nil {
 			return err
 		}
-		if now.Name != "" || !now.Learner {
+		if now.Name != "" || !now.Learner { // a member gets its name when it first starts
 			return fmt.Errorf("etcd's member %s has started in the meantime, so it was not removed", *now)
 		}
 		return perform(ctx, w, c)

@@ -9,9 +9,10 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Add sets the Details of the plan's pending changes. reader returns nil for a host without a connection.
+// Add sets the Details of the plan's pending changes: what a change interrupts, or the diff of a file. wanted holds
+// the new file contents. The current ones are read through reader, which returns nil for a host without a
+// connection. At most one command runs on each host. If it fails, the diffs that need its output are omitted.
 // masters is the number of masters before the plan is applied, which the inventory may exceed.
-// At most one command runs on each host with changed files. If it fails, their diffs are omitted.
 func Add(ctx context.Context, p *plan.Plan, cluster *inventory.Cluster, masters int, wanted []resource.Resource, reader func(name string) host.Reader) {
 	files := map[plan.ID]*plan.Change{}
 	for i := range p.Changes {
@@ -58,4 +59,5 @@ type edit struct {
 	change *plan.Change
 }
 
+// currentDigest returns the digest that the file on the host had when the plan was made.
 func (e edit) currentDigest() string { return e.change.Before["content"] }

@@ -14,6 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// Texts that several kinds of changes share.
 const (
 	allSessionsOf  = "all BGP sessions of "
 	apiConnections = "watches and other open connections to this API server"
@@ -30,11 +31,13 @@ func evicts(fields string) bool {
 // interrupts describes the connections, BGP sessions or pods that a planned change will interrupt, or returns
 // "". The texts say "this host" instead of a name, so that equal changes on many hosts can be grouped.
 func interrupts(c *plan.Change, cluster *inventory.Cluster, masters int) string {
+	// Before is the state that was observed during planning. It is nil if the resource does not exist yet.
 	if c.Before == nil || c.Before.IsUnknown() {
 		return ""
 	}
+	// What is "kind:name", such as "unit:kubelet.service".
 	switch kind, name, _ := strings.Cut(c.ID.What(), ":"); {
-	case kind == "unit" && !(resource.Unit{}).Down(c.Before):
+	case kind == "unit" && !(resource.Unit{}).Down(c.Before): // a unit that is down has nothing to interrupt
 		return byRestart(name, masters)
 	case kind == "object":
 		return byObject(name, c.Before["fields"], cluster.BigIPs)
@@ -48,7 +51,7 @@ func interrupts(c *plan.Change, cluster *inventory.Cluster, masters int) string 
 		return "these pods, which are evicted"
 	case kind == "reset" && c.Before["container"] != "":
 		return "all pods that still run on this host"
-	case kind == "control-plane" && strings.Contains(c.Before["runs"], manifests.APIServerUnit):
+	case kind == "control-plane" && strings.Contains(c.Before["runs"], manifests.APIServerUnit): // a master is removed
 		return apiConnections
 	}
 	return ""

@@ -30,11 +30,13 @@ var (
 // masker hides possible secrets in the lines of a diff. A file that was edited on the host may contain
 // any secret under any name, so a word is masked unless there is a reason to consider it public.
 type masker struct {
-	words    map[string]bool // of the wanted file, by their shape
+	words    map[string]bool // the words of the wanted file, normalized by shape
 	settings map[string]bool // names that have a simple value in the wanted file
-	secrets  []string        // of the inventory
+	secrets  []string        // the inventory's secret values, which are always masked
 }
 
+// newMasker learns the public words from wanted, the lines that drover rendered. Lines that suggest a secret are
+// left out.
 func newMasker(wanted, secrets []string) masker {
 	m := masker{words: map[string]bool{}, settings: map[string]bool{}, secrets: secrets}
 	for i := range wanted {
@@ -81,6 +83,7 @@ func (m masker) line(lines []string, i int) string {
 	})
 }
 
+// withoutKnownSecrets masks the inventory's secrets, and the user information and queries of URLs.
 func (m masker) withoutKnownSecrets(line string) string {
 	for _, s := range m.secrets {
 		line = strings.ReplaceAll(line, s, mask)

@@ -13,7 +13,7 @@ import (
 // Inputs holds the data for an initial inventory.
 type Inputs struct {
 	Cluster string        // the cluster's name
-	Masters []string      // by Host.Given or by name; if nil, they are chosen automatically
+	Masters []string      // the operator's choice, by Host.Given or inventory name; nil: choose automatically
 	SSH     inventory.SSH // from the command line; empty fields are left to ssh_config
 	Hosts   []Host        // at least one, in the operator's order
 }
@@ -23,8 +23,8 @@ type Host struct {
 	Given   string     // the name or address on the command line
 	Address netip.Addr // the address of the SSH connection; invalid if unknown
 	Port    int
-	HostKey string
-	Facts   survey.Facts
+	HostKey string       // its SSH host key
+	Facts   survey.Facts // what was read on the machine: login, hostname, interfaces, routes
 }
 
 // Draft is a generated inventory.
@@ -81,6 +81,8 @@ type row struct {
 	SSH     inventory.SSH // overrides of the common settings
 }
 
+// row builds a host's inventory entry. Its address is that of the SSH connection if the host has it on an
+// interface, or else one on the interface of the default route, or else the first.
 func (p *page) row(h Host) (row, error) {
 	r := row{Name: name(h)}
 	all := addresses(h.Facts)
@@ -124,8 +126,9 @@ func name(h Host) string {
 	return strings.ReplaceAll(from, "_", "-")
 }
 
-// masters chooses the masters: those that the operator named, or else those with a name like "master", or else the first host. An
-// automatic choice is an odd number, because an even number of etcd members tolerates no more failures than one fewer.
+// masters chooses the masters: those that the operator named, or else those with a name like "master", or else the
+// first host. An automatic choice is an odd number, because an even number of etcd members tolerates no more
+// failures than one fewer.
 func masters(in Inputs, hosts []row) (chosen, notes []string, err error) {
 	for _, m := range in.Masters {
 		i := slices.IndexFunc(in.Hosts, func(h Host) bool { return h.Given == m || name(h) == m })
@@ -163,7 +166,8 @@ func soundsLikeMaster(name string) bool {
 	})
 }
 
-// commentMTU adds each host's MTU as a comment if they differ, because large packets may then be lost.
+// commentMTU adds each host's MTU as a comment unless all hosts have the same MTU. With different MTUs, large
+// packets may be lost.
 func (p *page) commentMTU() {
 	if !slices.ContainsFunc(p.Hosts, func(r row) bool { return r.MTU != p.Hosts[0].MTU }) {
 		return

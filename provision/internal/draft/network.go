@@ -43,6 +43,7 @@ func internal(name string) bool {
 	})
 }
 
+// defaultInterface returns the interface of the host's default route, or "".
 func defaultInterface(f survey.Facts) string {
 	for _, r := range f.Routes {
 		if r.To.Bits() == 0 {
@@ -55,7 +56,8 @@ func defaultInterface(f survey.Facts) string {
 // dockerDefault is Docker's default bridge network. It is avoided in case Docker is started later.
 var dockerDefault = netip.MustParsePrefix("172.17.0.0/16")
 
-// networks chooses the pod and service CIDRs: two /16 networks that overlap no address or route of the hosts.
+// networks chooses the pod and service CIDRs for a generated inventory: two /16 networks that overlap no address or
+// route of the hosts.
 func networks(hosts []Host) (pods, services netip.Prefix, err error) {
 	used := []netip.Prefix{dockerDefault}
 	for _, h := range hosts {
@@ -83,7 +85,8 @@ func networks(hosts []Host) (pods, services netip.Prefix, err error) {
 	return free[0], free[1], nil
 }
 
-// private returns the private /16 networks, drover's defaults first. The shared address space 100.64.0.0/10 is the last resort.
+// private returns the private /16 networks, starting with drover's defaults, 10.100.0.0/16 and 10.101.0.0/16. The
+// shared address space 100.64.0.0/10 is the last resort.
 func private() []netip.Prefix {
 	var all []netip.Prefix
 	add := func(first byte, from, to int) {

@@ -17,11 +17,12 @@ type page struct {
 	Cluster              string
 	Masters              []string
 	PodCIDR, ServiceCIDR netip.Prefix
-	SSH                  inventory.SSH
+	SSH                  inventory.SSH // the settings common to all hosts
 	Hosts                []row
-	Notes                []string
+	Notes                []string // automatic choices that the operator should review
 }
 
+// text renders the inventory file and formats it.
 func (p page) text() ([]byte, error) {
 	t, err := template.New("inventory").Funcs(template.FuncMap{"quote": inventory.Quote}).Parse(layout)
 	if err != nil {

@@ -17,9 +17,9 @@ type batch struct {
 	active bool // a goroutine is running writeDue
 }
 
-// pendingWrite is a FileSet that waits to be written.
+// pendingWrite is the change of a FileSet, a resource that is applied only by writing files, waiting in a batch.
 type pendingWrite struct {
-	node  *node
+	node  *node // the change in the plan's dependency graph
 	res   resource.FileSet
 	files []host.File
 	done  chan error // receives the result; has a buffer of 1
@@ -35,7 +35,7 @@ func (r *run) write(n *node, res resource.FileSet) error {
 	b := r.batches[n.change.ID.Host()]
 	b.mu.Lock()
 	b.due = append(b.due, w)
-	mine := !b.active
+	mine := !b.active // no writer is running, so this call starts one
 	b.active = true
 	b.mu.Unlock()
 	if mine {
@@ -59,15 +59,15 @@ func (r *run) writeDue(b *batch) {
 	}
 }
 
-// writeAll writes files with one command and observes the result. If the host refuses them, each
-// change is retried separately, so that one bad file does not fail the others.
+// writeAll writes the files of several changes with one command, and verifies them. If the command fails on the
+// host, each change is retried separately, so that one bad file does not fail the others.
 func (r *run) writeAll(due []*pendingWrite) {
 	var scope facts.Scope
 	for _, w := range due {
 		scope = scope.And(w.res.Scope())
 	}
 	name := due[0].node.change.ID.Host()
-	probe := r.inlineProbe(name, scope)
+	probe := r.inlineProbe(name, scope) // reads the files back as part of the write command
 	err := r.send(due, probe)
 	var refused *host.ExitError
 	if errors.As(err, &refused) && len(due) > 1 {
@@ -83,7 +83,7 @@ func (r *run) writeAll(due []*pendingWrite) {
 		return
 	}
 	snap, probed := probeOutput(name, probe)
-	if !probed {
+	if !probed { // read them back with a separate command
 		snap, err = r.Look(r.work, name, scope)
 	}
 	seen := resource.Observation{Cluster: r.Env.Cluster, Hosts: map[string]facts.Snapshot{name: snap}}
@@ -97,6 +97,7 @@ func (r *run) writeAll(due []*pendingWrite) {
 	}
 }
 
+// send writes the files of all changes in due, followed by the probe, in one command.
 func (r *run) send(due []*pendingWrite, probe *resource.InlineProbe) error {
 	var files []host.File
 	for _, w := range due {

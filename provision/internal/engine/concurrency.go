@@ -56,7 +56,7 @@ func (p *slots) release() {
 	p.assign()
 }
 
-// grow adds a slot, up to a total of limit.
+// grow adds a slot, up to a total of limit. It assumes that the semaphore started with one slot.
 func (p *slots) grow(limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

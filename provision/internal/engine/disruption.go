@@ -7,7 +7,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// disrupts reports whether a change affects a resource that is in service.
+// disrupts reports whether a change affects a resource that is in service. Creating a resource does not, and
+// neither does plan.Look, the action for a resource that could not be observed during planning.
 func (sc *schedule) disrupts(c plan.Change) bool {
 	if c.Action == plan.Create || c.Action == plan.Look {
 		return false
@@ -16,7 +17,9 @@ func (sc *schedule) disrupts(c plan.Change) bool {
 	return !ok || !disruptable.OutOfService(c.Before)
 }
 
-// checkDisruption returns an error if the change would disrupt a service that must not be disrupted now.
+// checkDisruption returns an error if the change would disrupt a service that must not be disrupted now: its
+// host-by-host rollout (named by c.Serial) was halted after a failure, or the resource's own check objects, for
+// example because etcd would lose its quorum.
 func (r *run) checkDisruption(c plan.Change) error {
 	if !r.disrupts(c) {
 		return nil
@@ -36,7 +39,7 @@ func (r *run) checkDisruption(c plan.Change) error {
 // skipDependents records that c failed, so that no further changes start on its host. If c is part of a rolling
 // change (a group with the same Serial, applied host by host), the rollout stops on the other hosts too.
 func (r *run) skipDependents(c plan.Change, err error) {
-	if c.ID.Host() == plan.ClusterHost || r.onlyWaits(c.ID) {
+	if c.ID.Host() == plan.ClusterHost || r.onlyWaits(c.ID) { // an API or etcd change, or a mere wait
 		return // only the changes that depend on it are skipped
 	}
 	r.mu.Lock()
@@ -44,6 +47,7 @@ func (r *run) skipDependents(c plan.Change, err error) {
 	if r.failedHosts[c.ID.Host()] == nil {
 		r.failedHosts[c.ID.Host()] = fmt.Errorf("%s failed on this host: %w", c.ID.What(), err)
 	}
+	// trialFor marks a canary: a unit that was already down and tries the new files before the other hosts.
 	if n := r.nodes[c.ID]; (n.isRolling() || n.trialFor != nil) && r.haltedSerials[c.Serial] == nil {
 		r.haltedSerials[c.Serial] = fmt.Errorf("%s failed, so it is not repeated on other hosts", c.ID)
 	}

@@ -17,11 +17,11 @@ import (
 
 // Engine executes plans. Its fields are the environment of a run.
 type Engine struct {
-	Resources map[plan.ID]resource.Resource
+	Resources map[plan.ID]resource.Resource // what applies and observes each change of the plan
 	Env       resource.Env
 	Sink      report.Sink
 	Now       func() time.Time
-	// Look probes a host again, limited to the scope.
+	// Look reads the current state of a host (a probe), limited to the scope.
 	Look func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
 	// ProbeScript returns a script that probes a host within the scope, or "" if the host needs another
 	// kind of probe. Its output has the format that Look parses. ProbeScript may be nil.
@@ -122,7 +122,7 @@ func (r *run) build(p plan.Plan) {
 		if host := c.ID.Host(); r.hostSlots[host] == nil {
 			r.hostSlots[host] = &slots{free: max(1, r.PerHost)}
 			r.largeSlots[host] = &slots{free: largePerHost}
-			if host == plan.ClusterHost {
+			if host == plan.ClusterHost { // the pseudo-host of changes to the API and etcd
 				r.hostSlots[host].free = apiChanges
 			}
 			r.batches[host] = &batch{}
@@ -221,7 +221,7 @@ func (r *run) execute(n *node) report.Outcome {
 	}
 	defer r.markEnded(c.ID)
 	start := r.Now()
-	entered := r.enterHost(c)
+	entered := r.enterHost(c) // the error of Enter
 	if entered == nil && r.Now().Sub(start) >= recheckAfter {
 		if err := r.checkDisruption(c); err != nil {
 			return r.deferChange(n, err)
@@ -234,9 +234,9 @@ func (r *run) execute(n *node) report.Outcome {
 	if err != nil {
 		kind := report.Failed
 		if r.context(c.ID).Err() != nil || entered != nil && r.ctx.Err() != nil {
-			kind = report.Cut
+			kind = report.Cut                                             // aborted by the stop; the result is unknown
 			if c.Condition && !strings.HasPrefix(c.ID.What(), "drain:") { // a condition that was only waited for
-				kind = report.Left
+				kind = report.Left // deferred to a later run
 			}
 		}
 		r.skipDependents(c, err)
@@ -366,6 +366,7 @@ func (r *run) deferChange(n *node, err error) report.Outcome {
 	return r.leave(n.change, report.Left, err)
 }
 
+// leave reports a change that is not applied, and returns its outcome.
 func (r *run) leave(c plan.Change, kind report.Kind, err error) report.Outcome {
 	r.emit(report.Event{Kind: kind, ID: c.ID, Action: c.Action, Err: err})
 	return report.Outcome{Change: c, Kind: kind, Err: err}

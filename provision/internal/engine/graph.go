@@ -16,6 +16,7 @@ import (
 func (sc *schedule) connect(p plan.Plan) {
 	behind := map[plan.ID]map[*node]bool{} // pending predecessors of each resource that needs no change
 	beyond := map[*node]map[*node]bool{}   // nearest non-passable predecessors of each passable change
+	// past replaces each passable change in set with its nearest non-passable predecessors.
 	past := func(set map[*node]bool) map[*node]bool {
 		out := map[*node]bool{}
 		for n := range set {
@@ -29,6 +30,7 @@ func (sc *schedule) connect(p plan.Plan) {
 	}
 	for _, c := range p.Changes {
 		needs, after := map[*node]bool{}, map[*node]bool{}
+		// Triggers (inputs that restart c) and Reflects (resources that c is derived from) are dependencies too.
 		for _, id := range slices.Concat(c.Needs, c.Triggers, c.Reflects) {
 			if n := sc.nodes[id]; n != nil {
 				needs[n] = true
@@ -37,7 +39,7 @@ func (sc *schedule) connect(p plan.Plan) {
 			maps.Copy(after, behind[id])
 		}
 		n := sc.nodes[c.ID]
-		if n == nil {
+		if n == nil { // c needs no change
 			maps.Copy(after, needs)
 			behind[c.ID] = after
 			continue
@@ -46,7 +48,7 @@ func (sc *schedule) connect(p plan.Plan) {
 			beyond[n] = past(needs)
 			maps.Copy(beyond[n], past(after))
 		}
-		if sc.down(c) {
+		if sc.down(c) { // c is a unit that is down
 			after = past(after)
 			for need := range needs {
 				if passable(need.change) {
@@ -60,7 +62,7 @@ func (sc *schedule) connect(p plan.Plan) {
 }
 
 // passable reports whether a unit that is down may start without waiting for c. That is so if c only waits for a
-// condition, such as an etcd quorum, or changes an existing API object.
+// condition, such as an etcd quorum, or changes an existing API object (plan.ClusterHost is the host of those).
 func passable(c plan.Change) bool {
 	return c.Condition || c.ID.Host() == plan.ClusterHost && c.Action != plan.Create
 }

@@ -11,7 +11,8 @@ import (
 // other large changes start. The limit keeps a slow mirror from delaying the others indefinitely.
 const headStart = 10 * time.Second
 
-// commonConditions returns the conditions that most hosts wait for, such as an API that answers.
+// commonConditions returns the cluster-wide conditions that most hosts wait for, such as an API that answers. A
+// node here is a pending change in the plan's dependency graph.
 func (sc *schedule) commonConditions() []*node {
 	var out []*node
 	for _, n := range sc.nodes {
@@ -20,7 +21,7 @@ func (sc *schedule) commonConditions() []*node {
 		}
 		waiting := map[string]bool{}
 		walk([]*node{n}, func(n *node) []*node { return n.dependents }, func(n *node) { waiting[n.change.ID.Host()] = true })
-		if len(waiting) > len(sc.hostSlots)/2+1 {
+		if len(waiting) > len(sc.hostSlots)/2+1 { // hostSlots has one entry for each host with changes
 			out = append(out, n)
 		}
 	}

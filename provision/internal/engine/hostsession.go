@@ -8,8 +8,8 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// hostSession tracks the changes of one host, so that the hook Engine.Enter is called once before the first
-// change, and Engine.Leave once after the last.
+// hostSession tracks the changes of one host, so that the hook Engine.Enter is called once before the first change,
+// and Engine.Leave once after the last. drover uses them to disable and re-enable the Puppet agent.
 type hostSession struct {
 	remaining atomic.Int32  // changes that have not ended
 	entered   atomic.Bool   // Enter has been called

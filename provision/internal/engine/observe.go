@@ -15,8 +15,9 @@ import (
 // disk, etcd and the API servers can be unready for seconds.
 const observeLimit = 30 * time.Second
 
-// observeAgain reads a resource's state after a change, so that the change can be verified. Reads of cluster
-// resources are retried for up to observeLimit. Reads of a host are not retried.
+// observeAgain reads a resource's state after a change, so that the change can be verified. Reads of resources in
+// the API or etcd (whose host is plan.ClusterHost) are retried for up to observeLimit. Reads of a host are not
+// retried. r.work outlasts a stop of the run by a grace period.
 func (r *run) observeAgain(res resource.Resource, id plan.ID, waiting func(string)) (have plan.State, err error) {
 	if id.Host() != plan.ClusterHost {
 		return r.observe(r.work, res, id)
@@ -58,12 +59,14 @@ func unreadableState(err error) error {
 	return fmt.Errorf("it was changed, but its new state could not be read: %w", err)
 }
 
-// verify returns an error if the state after a change is not as wanted.
+// verify returns an error if have, the state after the change c, is not as wanted. err is the error from reading
+// that state.
 func verify(c plan.Change, have plan.State, err error) error {
 	if err != nil {
 		return unreadableState(err)
 	}
 	if !have.Equal(c.Want) {
+		// Plan this one item again, only to get a description of the difference.
 		again, err := plan.Diff("", []plan.Item{{ID: c.ID, Want: c.Want}}, map[plan.ID]plan.State{c.ID: have})
 		if err != nil {
 			return err

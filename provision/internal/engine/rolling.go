@@ -14,10 +14,10 @@ import (
 // reaches only the first host, instead of being written everywhere and breaking each unit at its next start. See
 // resource.InTurn for the exceptions.
 type turn struct {
-	of     *node
-	once   sync.Once
-	active bool  // it has a slot in its queue
-	err    error // why the unit is not changed
+	of     *node     // the change of the unit itself
+	once   sync.Once // the unit and its files wait for the turn together
+	active bool      // it has a slot in its queue
+	err    error     // why the unit is not changed
 }
 
 // queue limits how many hosts have their turn at once. There is one queue for each Serial, the name of a group
@@ -38,7 +38,7 @@ const minParallel = 4
 
 // buildQueues assigns turns to the rolling changes and to the files that only they read.
 func (sc *schedule) buildQueues(p plan.Plan) {
-	readers := map[*node]int{}
+	readers := map[*node]int{} // for each changed input, such as a file: how many pending changes read it
 	for _, n := range sc.nodes {
 		for _, id := range n.change.Triggers {
 			if input := sc.nodes[id]; input != nil {
@@ -56,7 +56,7 @@ func (sc *schedule) buildQueues(p plan.Plan) {
 			l = &queue{slots: slots{free: 1}, maxSlots: 1, trialsDone: make(chan struct{})}
 			sc.queues[c.Serial] = l
 		}
-		wide := resource.RampsUp(sc.Resources[c.ID])
+		wide := resource.RampsUp(sc.Resources[c.ID]) // several hosts may change at once after the first success
 		if wide {
 			l.maxSlots = max(minParallel, len(sc.Env.Hosts)/10)
 		}
@@ -88,7 +88,8 @@ func (sc *schedule) buildQueues(p plan.Plan) {
 	}
 }
 
-// pendingInputs returns the pending changes of the inputs of a unit.
+// pendingInputs returns the pending changes of a unit's inputs (its Triggers): the files, certificates and binaries
+// that it reads when it starts.
 func (sc *schedule) pendingInputs(n *node) []*node {
 	var out []*node
 	for _, id := range n.change.Triggers {

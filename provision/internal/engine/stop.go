@@ -40,8 +40,9 @@ func remainingGrace(ctx context.Context, grace time.Duration) time.Duration {
 	return grace
 }
 
-// context returns the context for applying a change. Gates (waits for a cluster condition) and other changes
-// that only wait get no grace period, because canceling them leaves nothing unfinished.
+// context returns the context for applying a change. That is normally r.work, which outlasts a stop by the grace
+// period. Gates (waits for a cluster condition) and other changes that only wait get r.ctx, which ends at once,
+// because canceling them leaves nothing unfinished.
 func (r *run) context(id plan.ID) context.Context {
 	if _, gate := r.Resources[id].(resource.Gate); gate || r.onlyWaits(id) {
 		return r.ctx
@@ -99,7 +100,7 @@ func OnStop(ctx context.Context, notify func()) (release func()) {
 	}
 }
 
-// maxListed is how many running changes the event lists.
+// maxListed is how many running changes Stopping lists.
 const maxListed = 10
 
 // Stopping returns the progress event that announces that the run is stopping, and lists the running changes.

@@ -30,7 +30,8 @@ type Config struct {
 
 	// Dial opens connections to the host and port of an endpoint. nil dials directly.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// Permit is called before each change and limits its time. nil permits all changes.
+	// Permit is called before each change of membership or leadership, and may refuse the change or set its
+	// deadline. nil permits all changes.
 	Permit func(context.Context) (context.Context, context.CancelFunc, error)
 	// Timeout limits a request to one member; 0 means 5 seconds.
 	Timeout time.Duration
@@ -60,8 +61,8 @@ func (m Member) String() string {
 	return fmt.Sprintf("%016x at %v", m.ID, m.PeerURLs)
 }
 
-// At reports whether the member has an address. It compares peer URLs, because a member that has
-// not started has no name.
+// At reports whether the member runs at the given address. It compares peer URLs, because a member that has not
+// started has no name.
 func (m Member) At(address netip.Addr) bool {
 	return slices.Contains(m.PeerURLs, manifests.EtcdPeerURL(address))
 }
@@ -110,6 +111,7 @@ type conn struct {
 	dialErr error // result of the last attempt to dial
 }
 
+// open creates a connection that uses only the given endpoints. The caller must close it.
 func (c *Client) open(endpoints ...string) (*conn, error) {
 	out := &conn{}
 	dial := c.config.Dial

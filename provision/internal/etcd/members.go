@@ -106,8 +106,9 @@ func (c *Client) Remove(ctx context.Context, id uint64) error {
 	return nil
 }
 
-// MoveLeader transfers the leadership away from the member from, if it is the leader. The new leader is the
-// responding voting member with the highest Raft index. Members whose IDs are listed in not are never chosen.
+// MoveLeader transfers the leadership away from the member with the ID from, if it is the leader. The new leader is
+// the responding voting member with the highest Raft index. The parameter not lists the IDs of members that must
+// not be chosen.
 func (c *Client) MoveLeader(ctx context.Context, from uint64, not ...uint64) error {
 	s, err := c.Status(ctx)
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Quorum counts voting members. Learners do not count.
+// Quorum counts the voting members of an etcd cluster, to decide whether a majority is available. Learners do not
+// count.
 type Quorum struct {
 	Voters  int
 	Answers int // voting members that answer and have a leader

@@ -27,6 +27,7 @@ var ErrNoQuorum = errors.New("etcd has no quorum")
 // members that do not answer, and wraps ErrNoQuorum if the quorum is already lost.
 func (s Status) CanStop(name string) error {
 	now, without := s.Quorum(), s.Losing(name)
+	// The second test asks whether the loss of one member would cost the quorum even if all were healthy.
 	if without.Has() || (Quorum{Voters: now.Voters, Answers: now.Voters - 1}).Spare() < 0 {
 		return nil
 	}

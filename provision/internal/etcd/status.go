@@ -22,11 +22,11 @@ type MemberStatus struct {
 	RaftTerm    uint64
 	RaftIndex   uint64
 	RaftApplied uint64
-	DBSize      int64 // bytes on disk
-	DBInUse     int64 // bytes in use; a defragmentation frees the rest
-	DBQuota     int64
-	Alarms      []string // "NOSPACE", "CORRUPT"
-	Took        time.Duration
+	DBSize      int64         // bytes on disk
+	DBInUse     int64         // bytes in use; a defragmentation frees the rest
+	DBQuota     int64         // bytes at which etcd raises NOSPACE
+	Alarms      []string      // "NOSPACE", "CORRUPT"
+	Took        time.Duration // how long the status request took
 }
 
 // Answers reports whether the member answers and has a leader.
@@ -48,7 +48,7 @@ func (m MemberStatus) Trouble() string {
 // Status is the status of the cluster.
 type Status struct {
 	Members []MemberStatus // sorted by name
-	// ReadErr is the error of a read that needs the quorum.
+	// ReadErr is the error of a linearizable test read, which only succeeds with a quorum.
 	ReadErr error
 }
 
@@ -99,7 +99,7 @@ func (s Status) voters() []string {
 	return out
 }
 
-// memberStatus reads the status of exactly this member.
+// memberStatus reads the status of m through m's own client URL, and checks that no other member answered.
 func (c *Client) memberStatus(ctx context.Context, m Member) MemberStatus {
 	out := MemberStatus{Member: m}
 	if len(m.ClientURLs) == 0 {
@@ -133,8 +133,8 @@ func (c *Client) memberStatus(ctx context.Context, m Member) MemberStatus {
 	return out
 }
 
-// alarms extracts a member's alarms from the errors of its status, such as "memberID:1
-// alarm:NOSPACE ". The proper list of alarms needs a quorum.
+// alarms extracts a member's alarms from the errors in its status, such as "memberID:1 alarm:NOSPACE ". etcd's
+// AlarmList call is not used, because it needs a quorum.
 func alarms(id uint64, errs []string) []string {
 	var out []string
 	for _, e := range errs {

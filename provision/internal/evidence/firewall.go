@@ -13,12 +13,12 @@ import (
 type Rule struct {
 	Chain  string // with its family and table, as in "inet filter output"
 	Text   string // as in "tcp dport 6443 drop"
-	Handle string
+	Handle string // the number by which nft identifies the rule, for example to delete it
 }
 
-// OutgoingRules lists the nftables rules that block all of a host's outgoing connections to a TCP port. Rules for some addresses
-// only and chain policies are omitted, because they may be intended. It takes one round trip, and returns nil if the host cannot
-// be probed.
+// OutgoingRules lists the nftables rules that block all of a host's outgoing connections to a TCP port, to explain
+// a failed connection. Rules for some addresses only and chain policies are omitted, because they may be intended.
+// It takes one SSH round trip, and returns nil if the command cannot be run.
 func OutgoingRules(ctx context.Context, h host.Reader, port int) []Rule {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()

@@ -26,8 +26,8 @@ journalctl --no-pager --all -o json --output-fields=MESSAGE,INVOCATION_ID,_SYSTE
 // unit's processes or by systemd about the unit.
 type entry struct {
 	Message json.RawMessage `json:"MESSAGE"`
-	Within  string          `json:"_SYSTEMD_INVOCATION_ID"`
-	About   string          `json:"INVOCATION_ID"`
+	Within  string          `json:"_SYSTEMD_INVOCATION_ID"` // set if a process of the unit wrote the entry
+	About   string          `json:"INVOCATION_ID"`          // set if systemd wrote the entry about the unit
 }
 
 // start returns the invocation ID that the entry belongs to, or "".
@@ -60,6 +60,8 @@ func (e entry) text() string {
 func sinceStart(out string) []string {
 	var entries []entry
 	var starts, said []string
+	// now is the current invocation ID, known whether systemctl printed it, and again the number of automatic
+	// restarts.
 	now, known, again := "", false, 0
 	for line := range strings.Lines(out) {
 		line = strings.TrimRight(line, "\n")
@@ -78,11 +80,12 @@ func sinceStart(out string) []string {
 		}
 	}
 	if now != "" { // otherwise the unit was not started since the last boot
+		// Drop the current start and its automatic restarts. What remains in starts are the earlier starts.
 		starts = append(slices.DeleteFunc(starts, func(s string) bool { return s == now }), now)
 		starts = starts[:max(0, len(starts)-1-again)]
 	}
 	former := func(e entry) bool { return known && slices.Contains(starts, e.start()) }
-	last := -1
+	last := -1 // index of the last entry of an earlier start
 	for i, e := range entries {
 		if former(e) {
 			last = i

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// maxLines is the number of lines to show: the last ones of a log, and up to maxErrors earlier
-	// ones that report errors.
+	// maxLines is the number of log lines to show. Up to maxErrors of them are earlier lines that report errors;
+	// the rest are the last lines of the log.
 	maxLines  = 20
 	maxErrors = 8
 	// maxLength is the maximum length of a line.

@@ -17,8 +17,8 @@ const Limit = 10 * time.Second
 // marker starts the lines that separate the sections in the output of the script.
 const marker = "@@drover-evidence@@ "
 
-// Unit describes a unit that did not start: the last lines and the errors in its journal since the
-// current start, and other processes on its ports. It takes one round trip.
+// Unit returns diagnostics for a systemd unit that did not start: the last lines and the errors in its journal
+// since the current start, and other processes that listen on its ports. It takes one SSH round trip.
 func Unit(ctx context.Context, h host.Reader, unit string, ports ...uint16) string {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()

@@ -31,9 +31,10 @@ const askBIRD = `bird() {
 }
 `
 
+// noBIRD is what askBIRD prints if it finds no BIRD process.
 const noBIRD = "no BIRD of Calico's runs"
 
-// BIRD returns BIRD's output about the sessions of a node.
+// BIRD returns the output of `birdcl show protocols all` on a host: the state of its BGP sessions.
 func BIRD(ctx context.Context, h host.Reader) (string, error) {
 	script := "# drover bird\nexport LC_ALL=C\n" + askBIRD + "bird\n"
 	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script)})

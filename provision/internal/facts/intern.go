@@ -27,7 +27,8 @@ func (i *interner) intern(s string) string {
 	return shared
 }
 
-// parser fills a Snapshot with strings that do not point into the parsed output.
+// parser fills a Snapshot from the output of a host's probe script. It interns or copies all strings, so that the
+// output can be garbage-collected.
 type parser struct {
 	Snapshot
 	*interner

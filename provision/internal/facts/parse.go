@@ -12,7 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// parse parses the output of a probe.
+// parse parses the output of a probe, the read-only shell script that reports a host's state in named sections.
+// shared deduplicates strings across hosts.
 func parse(out host.Output, shared *interner) (Snapshot, error) {
 	s := parser{interner: shared, Snapshot: Snapshot{
 		Files: map[string]File{}, Dirs: map[string]File{}, Texts: map[string]string{},
@@ -37,7 +38,7 @@ func (s *parser) section(name, body string) error {
 		return s.files(body)
 	case "units":
 		s.units(body)
-	case "proxies":
+	case "proxies": // units that run with a proxy that they would not get after a restart
 		for _, name := range strings.Fields(body) {
 			u := s.Units[name]
 			u.Proxy = true
@@ -57,8 +58,8 @@ func (s *parser) section(name, body string) error {
 	return nil
 }
 
-// values parses the output of head for several files: the name of each file in the form `==> NAME
-// <==`, followed by its first line.
+// values parses the output of `head -v -n 1` for several files: for each, a line `==> NAME <==` followed by the
+// file's first line.
 func (s *parser) values(body string) {
 	var of string
 	for line := range strings.Lines(body) {
@@ -154,13 +155,13 @@ func (s *parser) contents(body string) error {
 	return eachLine(body, func(line string) error {
 		name, text, isPair := strings.Cut(line, "\x00")
 		switch {
-		case line[0] == '=':
-		case line[0] == '>':
+		case line[0] == '=': // output of stat, which files has parsed
+		case line[0] == '>': // a symbolic link: its name, a zero byte and its target
 			if f, ok := s.Files[name[1:]]; ok {
 				f.Link = s.intern(text)
 				s.Files[s.intern(name[1:])] = f // assigning also replaces the map's key, so intern it
 			}
-		case isPair:
+		case isPair: // a line of a text file: the file's name, a zero byte and the line
 			if name != current {
 				flush()
 				current = name
@@ -169,7 +170,7 @@ func (s *parser) contents(body string) error {
 				}
 			}
 			lines = append(lines, text)
-		default:
+		default: // output of sha256sum
 			name, sum, err := digest(line)
 			if err != nil {
 				return err
@@ -183,6 +184,7 @@ func (s *parser) contents(body string) error {
 	})
 }
 
+// isText reports whether the probe prints the content of a file with this name.
 func isText(name string) bool {
 	return slices.ContainsFunc(textNames(), func(pattern string) bool {
 		ok, err := path.Match(pattern, path.Base(name))
@@ -238,6 +240,7 @@ func digest(line string) (name, sum string, err error) {
 // both before and after the others, because the flag may change in between.
 const withoutFiles = "init.scope"
 
+// units parses the output of `systemctl show`, which has one block per unit.
 func (s *parser) units(body string) {
 	enabled := false // a unit was enabled since the last daemon-reload
 	for _, block := range strings.Split(body, "\n\n") {

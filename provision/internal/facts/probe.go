@@ -20,10 +20,10 @@ type Scope struct {
 	Digested []string
 	// Paths are single files or directories.
 	Paths    []string
-	Units    []string
-	Sysctls  []string
-	Commands []string
-	// BIRD includes the sessions of Calico's BIRD.
+	Units    []string // systemd units whose state is read
+	Sysctls  []string // keys of kernel settings
+	Commands []string // programs to look for in PATH
+	// BIRD includes the sessions of BIRD, Calico's BGP daemon.
 	BIRD bool
 }
 
@@ -78,7 +78,8 @@ type recent struct {
 	script script
 }
 
-// mostRecent is how many scripts a Prober keeps: masters, nodes, and hosts that differ.
+// mostRecent is how many scripts a Prober keeps: one for masters, one for workers, and a few for hosts that need
+// another scope than the rest of their role.
 const mostRecent = 8
 
 // Probe is like the function Probe, but reuses cached scripts and strings.
@@ -201,20 +202,23 @@ const (
 	processors = "/sys/devices/system/cpu/online"
 )
 
-// silentSystemd reports why systemd does not return the state of units.
+// silentSystemd is the script fragment that runs if `systemctl show` fails. It prints systemctl's error in a
+// section named "trouble", which fails the probe.
 const silentSystemd = `echo "` + marker + `trouble systemd does not tell of its units: $(systemctl show --property=Version 2>&1 >/dev/null)"`
 
 // marker starts the line of a section. It is long enough not to occur by chance.
 const marker = "@@drover@@ "
 
-// files returns the script for files. Its output has four kinds of lines: the properties of each
-// file after an equals sign; the name and target of each link after a greater-than sign, separated
-// by a zero byte; the digests of small files in the format of sha256sum; and each line of text
-// files, after the file name and a zero byte. A single find produces them without starting a shell,
-// which could print text of its own. Directories in Paths are read by a separate stat, because find
-// would descend into them. File names with a newline are skipped; drover does not create any. Names
-// are never taken from programs that quote them, because these quote differently.
-// Missing files are passed to find too, so that it reports why it cannot read them.
+// files returns the script that reads Trees and Paths. Its output has four kinds of lines: the properties of a
+// file, after "="; the name and target of a link, after ">" and separated by a zero byte; the digest of a small
+// file, in the format of sha256sum; and a line of a text file, after the file's name and a zero byte.
+//
+// A single find produces them without starting a shell, which could print text of its own. Directories in Paths are
+// read by a separate stat, because find would descend into them. Missing files are passed to find too, so that it
+// reports why it cannot read them.
+//
+// File names with a newline are skipped; drover does not create any. Names are printed unquoted (stat's %n, not
+// %N), because implementations of these tools quote differently.
 func (s Scope) files() string {
 	const stat = `stat -c '=%f %U:%G %s %s.%Y.%Z.%i %n'`
 	var names []string
@@ -262,11 +266,10 @@ func (s Scope) digests() string {
 	return b.String()
 }
 
-// proxies lists the units whose main process has a proxy in its environment, although it would not
-// get one after a restart: neither from its unit nor from systemd. Units with a drop-in that sets
-// the environment in other ways are skipped. Only the names of units are printed, because the
-// address of a proxy may contain a password. If no process has a proxy, this takes a single
-// process.
+// proxies is the script fragment that lists the units whose main process has an HTTP proxy in its environment, but
+// would get none after a restart, neither from the unit nor from systemd. Units with a drop-in that may set the
+// environment in other ways are skipped. Only unit names are printed, because the address of a proxy may contain a
+// password. If no unit has a proxy, the fragment costs a single grep.
 const proxies = `id= pid= of= all= any='(https?|all)_proxy=[^ ]'
 set --
 for w in $units; do

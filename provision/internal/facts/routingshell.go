@@ -20,7 +20,7 @@ const (
 func RoutingShell(ctx context.Context, h host.Reader) (Snapshot, error) {
 	s := Snapshot{Host: h.Name(), Texts: map[string]string{}}
 	for _, show := range []string{RunningConfig, Neighbors, Routes} {
-		res, err := h.Probe(ctx, host.Cmd{Argv: []string{"imish", "-r", "0", "-e", show}})
+		res, err := h.Probe(ctx, host.Cmd{Argv: []string{"imish", "-r", "0", "-e", show}}) // -r 0: route domain 0
 		if err != nil {
 			return s, err
 		}

@@ -2,11 +2,11 @@ package facts
 
 import "io/fs"
 
-// Snapshot is the state of a host at one moment.
+// Snapshot is the state of a host at one moment, as reported by a probe: a read-only script that runs over SSH.
 type Snapshot struct {
 	Host      string
 	Hostname  string
-	MachineID string
+	MachineID string // content of /etc/machine-id
 	// Scope is what the probe read. It is nil for a BIG-IP, and for output that was parsed by Read.
 	Scope *Scope
 	// CPUs is the number of processors and Memory is in bytes. They are 0 if unknown.
@@ -44,9 +44,9 @@ const DigestLimit = 1 << 20
 type Unit struct {
 	Load     string // "loaded", "not-found", …
 	Active   string // "active", "inactive", "failed", "activating", …
-	Sub      string
+	Sub      string // SubState: "running", "dead", "auto-restart", …
 	Enabled  string // "enabled", "disabled", "static", "" …
 	Reload   bool   // its file has changed since systemd read it
 	Fragment string // path of its file
-	Proxy    bool   // it is running with a proxy that it would not get after a restart
+	Proxy    bool   // its process has an HTTP proxy variable that it would not get after a restart
 }

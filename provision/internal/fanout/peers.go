@@ -24,7 +24,8 @@ var (
 	serveScript string
 )
 
-// UnitPrefix is the prefix of the names of the units that serve copies.
+// UnitPrefix starts the names of the transient systemd units that serve a host's copies of downloaded releases to
+// other hosts.
 const UnitPrefix = "drover-fan-out-"
 
 // Exit codes of an installation script when the fault lies with the host that served the copy.
@@ -42,7 +43,7 @@ const (
 	// maxLifetimeAlone is the limit if the unit cannot end with drover's connection, because the sshd
 	// process was not found.
 	maxLifetimeAlone = 15 * time.Minute
-	endLimit         = 15 * time.Second
+	endLimit         = 15 * time.Second // timeout of the command that stops a host from serving
 	// stopInParallel is how many hosts are stopped in parallel.
 	stopInParallel = 128
 )
@@ -62,8 +63,8 @@ type Source struct {
 
 // Config is the input of a distribution.
 type Config struct {
-	Dir       string // directory for copies, on the same disk as the releases
-	Port      uint16
+	Dir       string                // directory for copies, on the same disk as the releases
+	Port      uint16                // on which hosts serve copies
 	Addresses map[string]netip.Addr // of the hosts, as they reach each other
 	// Wanted is the number of hosts that need each release, by digest.
 	Wanted map[string]int
@@ -74,7 +75,7 @@ type Config struct {
 // Peers distributes release files by letting hosts download them from each other over HTTP.
 type Peers struct {
 	conf  Config
-	swarm *Swarm
+	swarm *Swarm // decides which host downloads from which
 	// nonce is part of every URL, so that only selected hosts can download copies.
 	nonce string
 

@@ -43,9 +43,10 @@ type Grant struct {
 	Keep bool
 }
 
-// Swarm tracks which hosts have and which need each release. Releases are identified by digest.
+// Swarm decides from where each host downloads a release (a file such as the kubelet binary): from another host
+// that has it, called a holder, or from the origin. Releases are identified by digest.
 type Swarm struct {
-	// Excluded is called for each host that is excluded, with the reason. It may be nil.
+	// Excluded is called when a host is no longer used as a source, with the reason. It may be nil.
 	Excluded func(host string, why error)
 
 	mu              sync.Mutex
@@ -53,8 +54,8 @@ type Swarm struct {
 	uploads         map[string]int  // running downloads, by serving host
 	originDownloads map[string]int  // running downloads from the origin, by downloading host
 	served          map[string]bool // hosts that have served a download
-	faults          map[string]int
-	excluded        map[string]bool
+	faults          map[string]int  // failed downloads, by serving host
+	excluded        map[string]bool // hosts that are no longer used as a source
 }
 
 // releaseState is the distribution of one release.
@@ -68,8 +69,8 @@ type releaseState struct {
 // downloader is a host that waits for a release.
 type downloader struct {
 	host  string
-	tried map[string]bool
-	grant chan Grant
+	tried map[string]bool // holders from which its download has failed
+	grant chan Grant      // receives the assigned source
 }
 
 // NewSwarm returns a swarm. wanted is the number of hosts that need each release.
@@ -157,7 +158,7 @@ func (s *Swarm) finish(host, release string, g Grant, holds bool, err error) {
 	it := s.releases[release]
 	it.downloading--
 	s.uploads[g.From]--
-	var left error
+	var left error // why the serving host is excluded now, if it is
 	var fault *Fault
 	switch {
 	case g.From == Origin:
@@ -252,6 +253,7 @@ func (s *Swarm) needsOrigin(it *releaseState, w *downloader) bool {
 	return !slices.ContainsFunc(it.holders, func(h string) bool { return s.canServe(h, w) })
 }
 
+// assign starts the download of a waiting host from the given source.
 func (s *Swarm) assign(it *releaseState, w *downloader, from string) {
 	it.waiting = slices.DeleteFunc(it.waiting, func(o *downloader) bool { return o == w })
 	it.downloading++

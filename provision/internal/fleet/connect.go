@@ -19,7 +19,8 @@ const (
 	maxBurst = 16
 	// spread is the maximum random delay before each connection when there are more than maxBurst hosts.
 	spread = 50 * time.Millisecond
-	// retryDelay is the pause before the second attempt to reach a host. It outlasts brief packet loss or an overloaded sshd.
+	// retryDelay is the pause before the second attempt to reach a host. It outlasts brief packet loss or an
+	// overloaded sshd.
 	retryDelay = 3 * time.Second
 )
 
@@ -32,6 +33,7 @@ func (f *Fleet) Connect(ctx context.Context, h inventory.Host) (Reader, error) {
 	return c, nil
 }
 
+// connect implements Connect. watch, if not nil, is called as the SSH connection makes progress.
 func (f *Fleet) connect(ctx context.Context, h inventory.Host, watch func(ssh.Phase)) (*ssh.Conn, error) {
 	f.mu.Lock()
 	have := f.conns[h.Name]
@@ -60,7 +62,7 @@ func (f *Fleet) target(h inventory.Host) ssh.Target {
 		Name: h.Name, Address: cmp.Or(how.Address, h.Address.String()),
 		User: how.User, Port: how.Port, Become: ssh.Become(how.Become), Jump: how.Jump,
 		IdentityFile: how.IdentityFile, KnownHosts: how.KnownHosts, HostKey: how.HostKey,
-		Attested: f.hostKeys.attested(h),
+		Attested: f.hostKeys.attested(h), // host keys from PuppetDB, if the inventory asks for them
 	}
 	if _, bigIP := f.cluster.BigIP(h.Name); bigIP { // never send the hosts' sudo password to a BIG-IP
 		return t
@@ -78,12 +80,12 @@ func (f *Fleet) ConnectAll(
 	ctx context.Context, hosts []inventory.Host, known func(name string) <-chan struct{}, ask func(context.Context, Reader) error,
 ) map[string]error {
 	f.prefetchHostKeys(ctx, hosts)
-	timeouts := f.newTimeouts()
+	timeouts := f.newTimeouts() // gives up on silent workers once all other hosts have answered
 	defer timeouts.end()
 	slots := make(chan struct{}, f.opts.Parallel)
 	var inProgress *window
 	if f.opts.ReadOnly {
-		inProgress = newWindow()
+		inProgress = newWindow() // saves memory by starting fewer hosts while the local CPUs are busy
 	}
 	connect := func(h inventory.Host) error {
 		if len(hosts) > maxBurst {
@@ -96,7 +98,7 @@ func (f *Fleet) ConnectAll(
 			return err
 		}
 		v.connected()
-		<-slots
+		<-slots // free the slot while waiting, so that other hosts can connect
 		select {
 		case <-known(h.Name):
 		case <-ctx.Done():
@@ -125,7 +127,7 @@ func (f *Fleet) ConnectAll(
 	return failed
 }
 
-// Each calls do with hosts in parallel, and returns the errors in the order of their names.
+// Each calls do for each name in parallel. The returned errors have the same indexes as the names.
 func (f *Fleet) Each(names []string, do func(i int, name string) error) []error {
 	errs := make([]error, len(names))
 	var g errgroup.Group
@@ -140,8 +142,8 @@ func (f *Fleet) Each(names []string, do func(i int, name string) error) []error 
 	return errs
 }
 
-// BeforeRetry waits before unreachable hosts are tried again. It closes their possibly broken connections, except those that the
-// fleet lock uses.
+// BeforeRetry waits before unreachable hosts are tried again. It closes their possibly broken connections, except
+// those that hold the cluster-wide lock (c.claims).
 func (f *Fleet) BeforeRetry(ctx context.Context, names ...string) {
 	for _, name := range names {
 		f.mu.Lock()

@@ -26,7 +26,7 @@ type Options struct {
 	SSH ssh.Options
 	// SudoPassword returns the sudo password for hosts that have none in the inventory. It may be nil.
 	SudoPassword func(context.Context) (string, error)
-	// Parallel is how many hosts are connected to and asked at once; 0 is 512.
+	// Parallel is how many hosts are connected to and probed at once; 0 means 512.
 	Parallel int
 	// ReadOnly promises that the run changes nothing, as with plan and check. Writer then fails, and
 	// connections may be closed early: see Suspend.
@@ -41,7 +41,7 @@ type Options struct {
 	Warn func(string)
 }
 
-// Fleet holds the connections of a run. It is safe for concurrent use.
+// Fleet holds the SSH connections of one drover run to its hosts and BIG-IPs. It is safe for concurrent use.
 type Fleet struct {
 	cluster *inventory.Cluster
 	opts    Options
@@ -122,8 +122,8 @@ func (f *Fleet) Reader(name string) Reader {
 	return c
 }
 
-// SecretsReader is like Reader, for commands that print secrets. It fails if sudo on the host logs the output of
-// commands.
+// SecretsReader is like Reader, for commands that print secrets. It fails if sudo on the host logs the input or
+// output of commands, unless the inventory waives that check.
 func (f *Fleet) SecretsReader(ctx context.Context, name string) (Reader, error) {
 	r := f.Reader(name)
 	_, waived := f.cluster.Preflight.Waiver("sudo-logs", name)
@@ -158,7 +158,7 @@ func (f *Fleet) conn(name string) (*ssh.Conn, error) {
 	return nil, fmt.Errorf("%s: there is no connection to it", name)
 }
 
-// unreached is a host to which there is no connection.
+// unreached stands in for a host to which there is no connection. Its commands and dials fail with err.
 type unreached struct {
 	name string
 	err  error
@@ -179,7 +179,8 @@ func (u unreached) DialContext(context.Context, string, string) (net.Conn, error
 // drover run at a time change a cluster.
 var ErrNotLocked = errors.New("nothing is changed without the fleet's lock, and this run has not taken it")
 
-// Writer returns a fenced writer for a host. The host rejects its changes after a later holder of the lock has changed it.
+// Writer returns a fenced writer for a host. Its commands carry the lease's epoch as a fencing token, so the host
+// rejects them once a later holder of the lock has changed that host.
 func (f *Fleet) Writer(name string, lease *lock.Lease) (host.Writer, error) {
 	return f.writer(name, lease)
 }
@@ -229,8 +230,8 @@ func (f *Fleet) Claims(name string) lock.Conn {
 	return c
 }
 
-// Listen opens ports on a host for at most a minute, or until stop is called. It is the only change to a host that needs no
-// lease.
+// Listen opens ports on a host for a connectivity test, for at most a minute or until stop is called. It is the
+// only change to a host that needs no lease.
 func (f *Fleet) Listen(ctx context.Context, name string, at []netip.AddrPort) (stop func(context.Context) error, err error) {
 	if s, ok := f.Reader(name).(*suspended); ok {
 		if _, err := s.resume(ctx); err != nil {

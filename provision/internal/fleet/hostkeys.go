@@ -71,6 +71,7 @@ func (a *hostKeys) begin(ctx context.Context, certnames []string) {
 	}
 }
 
+// ask runs the query q for the given certnames, and warns if it fails.
 func (a *hostKeys) ask(ctx context.Context, q *query, names []string) {
 	defer close(q.done)
 	ctx, cancel := context.WithTimeoutCause(ctx, keysLimit, fmt.Errorf("no answer within %s: %w", keysLimit, context.DeadlineExceeded))
@@ -86,7 +87,7 @@ func (a *hostKeys) ask(ctx context.Context, q *query, names []string) {
 	}
 }
 
-// attest returns what PuppetDB knows of a host's keys.
+// attest returns a host's SSH keys according to PuppetDB, or the reason why there are none to trust.
 func (a *hostKeys) attest(ctx context.Context, certname string) ssh.Attestation {
 	out := ssh.Attestation{By: "PuppetDB's ssh fact of " + certname}
 	a.begin(ctx, []string{certname})

@@ -11,12 +11,12 @@ import (
 	"github.com/droverctl/drover/provision/report"
 )
 
-// PuppetAgents are the Puppet agents of the hosts that a run changes. Each is disabled while
-// its host is changed.
+// PuppetAgents disables the Puppet agent of each host while drover changes that host, so that the two do not work
+// on it at the same time.
 type PuppetAgents struct {
 	fleet *Fleet
-	lease *lock.Lease
-	hold  puppet.Hold
+	lease *lock.Lease // this run's hold on the cluster-wide lock
+	hold  puppet.Hold // how agents are disabled: in the name of which run, and for how long
 	sink  report.Sink
 
 	mu       sync.Mutex
@@ -33,7 +33,8 @@ func (f *Fleet) PuppetAgents(lease *lock.Lease, sink report.Sink) *PuppetAgents 
 	}}
 }
 
-// Disable disables a host's agent. It sends no command if the probe found no agent.
+// Disable disables a host's agent and waits for a Puppet run in progress to end; waiting receives progress
+// messages. It does nothing if the host has no agent or no connection, or if the inventory turns this off.
 func (p *PuppetAgents) Disable(ctx context.Context, name string, waiting func(string)) error {
 	f := p.fleet
 	a := f.agent(name)
@@ -47,7 +48,7 @@ func (p *PuppetAgents) Disable(ctx context.Context, name string, waiting func(st
 	hold := p.hold
 	hold.Waiting, hold.Say = waiting, func(text string) { p.emit(report.Note, text) }
 	a, err = hold.Take(ctx, w, a)
-	if a.Lock != "" {
+	if a.Lock != "" { // this run has disabled the agent, even if err is set
 		p.mu.Lock()
 		p.disabled[name] = a
 		p.mu.Unlock()
@@ -73,6 +74,7 @@ func (p *PuppetAgents) Enable(ctx context.Context, name string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, enableLimit)
 	defer cancel()
+	// Claims returns a connection whose commands do not require the cluster-wide lock.
 	if err := puppet.Release(ctx, p.fleet.Claims(name), a, p.hold.Run.ID); err != nil {
 		p.emit(report.Warning, fmt.Sprintf("Puppet's agent on %s may stay disabled: %v; "+
 			"it is enabled by the next run of drover, or by the host itself %s after it was disabled", name, err, p.hold.For))

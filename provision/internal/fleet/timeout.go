@@ -9,9 +9,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/ssh"
 )
 
-// silenceLimit returns how long a node may be unresponsive once all other hosts have answered, so that one dead
-// node does not delay planning. The limit is shortest for the TCP connection, longer for the SSH handshake, and
-// longest once the probe (the script that reads the host's state) has started, which asked indicates. While
+// silenceLimit returns how long a worker may be unresponsive once all other hosts have answered, so that one dead
+// worker does not delay planning. The limit is shortest for the TCP connection, longer for the SSH handshake
+// (ssh.Reading), and longest if asked is set: the probe, the script that reads the host's state, has started. While
 // other hosts are still pending, only the timeouts of package ssh apply.
 func silenceLimit(p ssh.Phase, asked bool) time.Duration {
 	switch {
@@ -26,8 +26,8 @@ func silenceLimit(p ssh.Phase, asked bool) time.Duration {
 // timeouts aborts unresponsive hosts once they are the only ones pending.
 type timeouts struct {
 	essential map[string]bool // masters and BIG-IPs, which are never aborted
-	quit      chan struct{}
-	ended     chan struct{}
+	quit      chan struct{}   // closed to stop the goroutine that checks the hosts
+	ended     chan struct{}   // closed when that goroutine has returned
 
 	mu      sync.Mutex
 	awaited map[*pendingHost]bool
@@ -118,6 +118,7 @@ func (v *pendingHost) timeout(now time.Time) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	limit := silenceLimit(v.phase, v.conn != nil)
+	// In the phase Preparing, the delay is not the host's: drover waits for a jump host, a passphrase or a backoff.
 	if v.essential || v.idle || v.phase == ssh.Preparing || now.Sub(v.lastActive) < limit {
 		return nil
 	}

@@ -25,6 +25,7 @@ func WithUnreachable(unreachable map[string]error, err error) error {
 // manyUnreachable wraps the errors of all hosts, and prints the first maxUnreachable.
 type manyUnreachable []error
 
+// maxUnreachable limits the message, so that an outage of many hosts does not bury the main error.
 const maxUnreachable = 10
 
 func (m manyUnreachable) Unwrap() []error { return m }

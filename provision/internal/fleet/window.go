@@ -6,15 +6,16 @@ import (
 )
 
 const (
-	// windowSize is how many hosts a read-only run always works on at once.
+	// windowSize is how many hosts a read-only run may connect to and probe at once, however busy the local
+	// processors are.
 	windowSize = 96
-	// idlePace is how often a further host is started while no goroutine waits for a processor. It is about
-	// the processor time that one host takes.
+	// idlePace is how often a host beyond windowSize is started while no goroutine waits for a processor. It is
+	// about the local processor time that one host takes.
 	idlePace = 2 * time.Millisecond
 )
 
-// window limits how many hosts are in progress while the processors are busy: more hosts would only queue
-// up, each with its buffers. It does not hold back a run that waits for distant or dead hosts. A nil window
+// window limits how many hosts are in progress while drover's own machine is short of CPU: more hosts would only
+// queue up, each with its buffers. It does not hold back a run that waits for distant or dead hosts. A nil window
 // has no limit.
 type window struct {
 	slots chan struct{}

@@ -35,22 +35,24 @@ const (
 // Run is the history record of one drover command that held the fleet lock, the cluster-wide lock for changes.
 type Run struct {
 	SchemaVersion int       `json:"schema_version"`
-	Run           string    `json:"run"`
+	Run           string    `json:"run"`   // the run's ID
 	Epoch         uint64    `json:"epoch"` // increases with each holder of the lock
 	Owner         string    `json:"owner"` // user@host
 	Command       string    `json:"command"`
 	Inventory     string    `json:"inventory"` // digest of the inventory, without secrets
 	Began         time.Time `json:"began"`
-	Ended         time.Time `json:"ended,omitzero"`
+	Ended         time.Time `json:"ended,omitzero"` // zero in the record that is written at the start
 	Outcome       Outcome   `json:"outcome"`
 	// Changes counts the changes by result: done, failed, skipped, left (deferred) or cut (aborted).
 	Changes map[string]int `json:"changes,omitempty"`
-	// IDs lists some of the completed changes. More counts the rest.
+	// IDs lists up to MostIDs of the completed changes. More counts the rest.
 	IDs  []string `json:"ids,omitempty"`
 	More int      `json:"more,omitempty"`
-	// Gone lists the machines that the run removed, or may have removed before it was killed.
+	// Gone lists the machines that the run reset, and those that it removed from the cluster without a reset
+	// because they were unreachable. The record at the start lists the latter in advance, in case the run is
+	// killed.
 	Gone []Machine `json:"gone,omitempty"`
-	// Leaving lists the machines that the run planned to remove.
+	// Leaving lists all machines that the run planned to remove, so that a later run can finish the removal.
 	Leaving []Machine `json:"leaving,omitempty"`
 }
 
@@ -69,8 +71,9 @@ type Removed struct {
 	When time.Time
 }
 
-// Unreset returns the machines that were removed and have not been reset since. A machine without an ID stays in the list,
-// because no later reset can be matched to it.
+// Unreset returns the machines that were removed and have not been reset since, so that they still have their
+// kubelet and its credentials. A machine without an ID stays in the list, because no later reset can be matched to
+// it.
 func Unreset(runs []Run) []Removed {
 	var out []Removed
 	for _, r := range runs {
@@ -84,7 +87,8 @@ func Unreset(runs []Run) []Removed {
 	return out
 }
 
-// Unfinished returns the machine as recorded by the last run that planned to remove it, and whether that run did not complete.
+// Unfinished returns the machine as recorded by the last run that planned to remove it, and whether that run did
+// not complete.
 func Unfinished(runs []Run, name string) (m Machine, unfinished bool) {
 	for _, r := range runs {
 		for _, l := range r.Leaving {
@@ -102,6 +106,7 @@ const MostIDs = 30
 //go:embed history.sh
 var script string
 
+// limit is the timeout for reading or appending to a host's history.
 const limit = 10 * time.Second
 
 // Append adds a record to a host's history.

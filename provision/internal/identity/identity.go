@@ -21,7 +21,7 @@ type Phase string
 const (
 	New       Phase = "new"       // the bootstrap has not started
 	Beginning Phase = "beginning" // an earlier run started the bootstrap and did not finish it
-	Existing  Phase = "existing"
+	Existing  Phase = "existing"  // at least one master has the membership file that is written on joining
 )
 
 // Result describes the cluster that the hosts belong to.
@@ -61,11 +61,11 @@ func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
 	}
 	v, all := summarizeMasters(c, seen, notes), func(names []string) string { return strings.Join(names, ", ") }
 	switch {
-	case v.noted && v.caHolder == "":
+	case v.noted && v.caHolder == "": // noted: at least one master has a note
 		return Result{}, fmt.Errorf("the cluster exists, but no master that was reached holds all of its keys (%s): %s: restore what is missing from a backup of that master", manifests.PKIDir, strings.Join(v.broken, "; "))
 	case v.noted:
 		return Result{Existing, v.caHolder}, nil
-	case len(notes) > 0 && len(v.unreached) > 0:
+	case len(notes) > 0 && len(v.unreached) > 0: // from here on, only workers can have notes
 		return Result{}, fmt.Errorf("the cluster %q exists according to %s, but its masters cannot be asked: %s could not be reached",
 			c.Name, slices.Sorted(maps.Keys(notes))[0], all(v.unreached))
 	case len(notes) > 0:
@@ -76,10 +76,10 @@ func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
 		return Result{}, fmt.Errorf("%s: %s holds the data of an etcd that drover did not make: is it the machine you mean? If the data can go, remove the directory", all(v.foreignEtcd), manifests.EtcdDataDir)
 	case len(v.unreached) > 0:
 		return Result{}, &UnreachedMastersError{v.unreached}
-	case len(v.begun) > 0 && v.caHolder == "":
+	case len(v.begun) > 0 && v.caHolder == "": // begun: masters with etcd's initial-cluster settings
 		return Result{}, fmt.Errorf("a cluster was begun on %s, but no master holds all of its keys: run `drover reset %s` and begin again",
 			all(v.begun), strings.Join(v.begun, " "))
-	case len(v.others) > 0:
+	case len(v.others) > 0: // masters in begun whose keys differ from caHolder's
 		return Result{}, fmt.Errorf("a cluster was begun on %s, but not with the keys that %s holds: run `drover reset %s` and begin again",
 			all(v.others), v.caHolder, strings.Join(v.others, " "))
 	case v.caHolder != "":

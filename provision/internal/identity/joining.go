@@ -82,7 +82,8 @@ func StaleLearners(c *inventory.Cluster, members []etcd.Member) []etcd.Member {
 	})
 }
 
-// joining returns how one master joins, or nil if it is a member.
+// joining returns how one master joins, or nil if it is a member. replaced means that the operator asked to replace
+// it. at and named are the indexes of the etcd members with its address and its name, or -1.
 func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, replaced bool) (*Joiner, *diag.Problem) {
 	at := slices.IndexFunc(members, func(m etcd.Member) bool { return m.At(h.Address) })
 	named := slices.IndexFunc(members, func(m etcd.Member) bool { return m.Name == h.Name })
@@ -99,20 +100,21 @@ func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, repla
 		}
 	case !data && named >= 0 && replaced:
 		return former(h, snap, members[named], noted)
-	case !data && named >= 0 && !noted: // the earlier check in Replaced misses this if its member list was stale
+	// An empty machine has a member's name, but was not meant to replace it.
+	case !data && named >= 0 && !noted: // the function Replaced misses this if its member list was stale
 		p := emptyMemberProblem(h)
 		p.Code = machineReplaced
 		return nil, p
 	case !data && named >= 0:
 		return nil, nil // it has the member's note; the missing data is reported elsewhere
-	case at >= 0 && members[at].Name != "" && !members[at].Learner:
+	case at >= 0 && members[at].Name != "" && !members[at].Learner: // a voting member that has started
 		return nil, nil
 	}
 	return &Joiner{Name: h.Name}, nil
 }
 
-// former returns how a new machine replaces the member m. The machine must be empty, because no earlier
-// state is reused.
+// former returns the Joiner for a new machine that replaces the etcd member m. It returns a problem if the machine
+// has a note (noted) or kubelet credentials, because no earlier state is reused.
 func former(h inventory.Host, snap facts.Snapshot, m etcd.Member, noted bool) (*Joiner, *diag.Problem) {
 	joined := hasKubeletCert(snap)
 	if !noted && !joined {

@@ -19,13 +19,15 @@ type masterSummary struct {
 	begun       []string // masters that have etcd's initial cluster settings
 	others      []string // masters in begun whose trust bundle differs from caHolder's
 	foreignEtcd []string // masters with etcd data that drover did not create
-	unreached   []string
+	unreached   []string // masters whose state could not be read
 	broken      []string // "host: reason" for each member with an invalid trust bundle
 }
 
+// summarizeMasters inspects the masters of the inventory. seen holds the state of the reachable hosts, and notes
+// their parsed membership files, both by host name.
 func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, notes map[string]membership.Note) masterSummary {
 	var s masterSummary
-	uid := ""
+	uid := "" // the cluster's UID, which is the key ID of its CA
 	for _, n := range notes {
 		uid = n.UID // readNotes refuses differing UIDs
 	}
@@ -64,9 +66,9 @@ func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, note
 	return s
 }
 
-// checkBundle returns nil if a master has a complete trust bundle and, if uid is set, its CA has that key
-// ID. Members installed by older versions of drover have no seal (the bundle's checksum file); for them it
-// is enough that all files exist.
+// checkBundle returns nil if a master has a complete trust bundle and, if uid is set, its CA has that key ID.
+// Members installed by older versions of drover have no seal (the bundle's checksum file). So for a master with a
+// membership file (noted), it is enough that all files exist.
 func checkBundle(snap facts.Snapshot, noted bool, uid string) error {
 	err := trust.CheckSeal(snap.Texts[trust.Seal().Path], func(path string) string { return snap.Files[path].SHA256 })
 	if noted && errors.Is(err, trust.ErrUnsealed) {

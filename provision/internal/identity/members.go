@@ -53,6 +53,8 @@ func empty(snap facts.Snapshot) bool {
 	return !noted && !data
 }
 
+// replaced returns a problem if the machine at h's address may not be m, the cluster member with h's name, or if m
+// is an etcd member whose address has changed. snap is the machine's state, and is empty unless reached is set.
 func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Member) *diag.Problem {
 	noted := HasNote(snap)
 	data := hasEtcdData(snap)

@@ -22,6 +22,7 @@ func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains 
 	switch {
 	case noted: // the machine has a membership file, so it is the current member
 		return false, nil
+	// no Node at this address, so the credentials are leftovers
 	case joined && (remains || NodeElsewhere(node, h.Address)):
 		return false, notEmpty(h, holdsCredentials,
 			fmt.Sprintf("remove what is there, /var/lib/kubelet above all, and run `drover node replace %s` again", h.Name))
@@ -71,7 +72,8 @@ func (e *RunsError) Error() string {
 	return fmt.Sprintf("the previous machine at %s is still running: %s; two machines must not have the name %s", e.At, e.What, e.Name)
 }
 
-// IsElsewhere reports whether the previous machine had another address than at.
+// IsElsewhere reports whether the machine that the joining master j replaces had another address than at, the new
+// machine's. It checks both j.Former, the previous machine's etcd member, and its Node.
 func (j Joiner) IsElsewhere(at netip.Addr, node kube.NodeState) bool {
 	return j.Former != nil && j.formerAddress() != at || NodeElsewhere(node, at)
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/membership"
 )
 
-// Refused returns an error if the inventory asks for a change that drover cannot make to the probed hosts,
-// such as that of an immutable setting. It does not block a reset.
+// Refused returns an error if the inventory asks for a change that drover cannot make to the hosts in seen, such as
+// a change of the pod CIDR or another immutable setting. Each host recorded those settings in its membership file
+// (its note) when it joined. Refused does not block a reset.
 func Refused(c *inventory.Cluster, seen map[string]facts.Snapshot) error {
 	notes, problems := readNotes(c, seen)
 	for _, want := range membership.Of(c) {
@@ -32,7 +33,7 @@ func changed(c *inventory.Cluster, notes map[string]membership.Note, want member
 	var values []string        // in the order of the hosts
 	for _, h := range c.Hosts() {
 		n, noted := notes[h.Name]
-		value := want.Form(n.Settings[want.Name])
+		value := want.Form(n.Settings[want.Name])         // of the Kubernetes version, only major.minor counts
 		if !noted || n.Cluster != c.Name || value == "" { // hosts of other clusters are reported by readNotes
 			continue
 		}

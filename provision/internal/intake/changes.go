@@ -50,7 +50,7 @@ func (t *importer) compare() {
 			t.Changes = append(t.Changes, c)
 		}
 	}
-	for _, h := range t.Made {
+	for _, h := range t.Made { // the rows of the previous import
 		if !now[h.Certname] {
 			t.Changes = append(t.Changes, Change{Action: Drop, Role: string(h.Role), Name: h.Name, Certname: h.Certname})
 		}
@@ -58,6 +58,8 @@ func (t *importer) compare() {
 	slices.SortStableFunc(t.Changes, func(a, b Change) int { return strings.Compare(a.Certname, b.Certname) })
 }
 
+// fields returns the attributes that differ between two versions of a row. For a new row, before is the zero value
+// and the role is left out.
 func fields(before, after inventory.Host) []Field {
 	address := ""
 	if before.Address.IsValid() {
@@ -79,12 +81,13 @@ func fields(before, after inventory.Host) []Field {
 
 // claim records which host or BIG-IP uses a name or an address, in order to detect duplicates.
 type claim struct {
-	title string
+	title string      // how messages name it; for an imported host, its certname
 	at    *diag.Range // set for a hand-written block
 	host  bool        // that block is a host, not a BIG-IP
 }
 
-// conflicts reports names and addresses that are used twice.
+// conflicts reports names and addresses that are used twice among the imported rows and the hand-written blocks
+// (t.ByHand).
 func (t *importer) conflicts() {
 	names, addresses := map[string]claim{}, map[string]claim{}
 	for _, h := range t.ByHand.Hosts() {
@@ -102,6 +105,7 @@ func (t *importer) conflicts() {
 	}
 }
 
+// claims records in all that c uses value, or adds a problem if value is taken. what is "name" or "address".
 func (t *importer) claims(all map[string]claim, what, value string, c claim) {
 	before, taken := all[value]
 	if !taken {

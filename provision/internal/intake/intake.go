@@ -16,11 +16,11 @@ import (
 // Inputs holds the data for importing hosts from PuppetDB. A row is one host block of the inventory.
 type Inputs struct {
 	Settings inventory.PuppetDB
-	ByHand   *inventory.Cluster // the inventory without the imported rows
-	Made     []inventory.Host   // the rows of the previous import
-	Nodes    []puppetdb.Node    // the cluster's nodes in PuppetDB
-	Statuses map[string]puppetdb.Status
-	Now      time.Time // by PuppetDB's clock
+	ByHand   *inventory.Cluster         // the inventory without the imported rows
+	Made     []inventory.Host           // the rows of the previous import
+	Nodes    []puppetdb.Node            // the cluster's nodes in PuppetDB
+	Statuses map[string]puppetdb.Status // by certname; used for imported rows whose node is not in Nodes
+	Now      time.Time                  // by PuppetDB's clock
 }
 
 // Result holds the imported rows, their changes since the previous import, and notes for the operator.
@@ -33,8 +33,8 @@ type Result struct {
 // CodeConflict is the problem code for two hosts with the same name or address.
 const CodeConflict = "puppetdb-conflict"
 
-// Take computes the rows. If two hosts have the same name or address, it returns only problems, because the operator must decide
-// which is right.
+// Take computes the rows. If two hosts have the same name or address, it returns only problems, because the
+// operator must decide which is right.
 func Take(in Inputs) (Result, diag.Problems) {
 	t := &importer{Inputs: in, previous: map[string]inventory.Host{}, byHand: map[string]inventory.Host{}, names: map[string]inventory.Host{}}
 	for _, h := range in.Made {
@@ -74,6 +74,8 @@ type importer struct {
 	problems         diag.Problems
 }
 
+// node imports one PuppetDB node, or adds a note that says why not. old is its row from the previous import, if it
+// has one.
 func (t *importer) node(n puppetdb.Node) {
 	old, has := t.previous[n.Certname]
 	if slices.Contains(t.Settings.Ignore, n.Certname) {
@@ -102,6 +104,7 @@ func (t *importer) node(n puppetdb.Node) {
 	if !has && !t.name(n, &row) {
 		return
 	}
+	// A hand-written row with this name and without a certname is taken to be this node.
 	if h, taken := t.names[row.Name]; taken && !has && h.Certname == "" {
 		h.Certname = n.Certname // a second node with this name is then a conflict
 		t.names[row.Name] = h
@@ -116,7 +119,8 @@ func (t *importer) node(n puppetdb.Node) {
 	t.Rows = append(t.Rows, row)
 }
 
-// role returns the role in the node's certificate. Facts are not used for this, because root on the node can forge them.
+// role returns the role in the node's certificate. Facts are not used for this, because root on the node can forge
+// them.
 func (t *importer) role(n puppetdb.Node) (inventory.Role, bool) {
 	switch n.Extensions["pp_role"] {
 	case "":
@@ -128,7 +132,8 @@ func (t *importer) role(n puppetdb.Node) (inventory.Role, bool) {
 	return "", false
 }
 
-// row updates the row of an active node, and reports whether to include it. Values missing from the facts stay unchanged.
+// row updates the row of an active node, and reports whether to include it. Values missing from the facts stay
+// unchanged.
 func (t *importer) row(n puppetdb.Node, role inventory.Role, old inventory.Host) (inventory.Host, bool) {
 	row, has := old, old.Certname != ""
 	row.Certname = n.Certname
@@ -160,6 +165,7 @@ func (t *importer) row(n puppetdb.Node, role inventory.Role, old inventory.Host)
 	return row, true
 }
 
+// stale reports whether a node's facts are missing, older than puppetdb.max_age, or dated in the future.
 func (t *importer) stale(n puppetdb.Node) bool {
 	return n.FactsAt.IsZero() || t.Now.Sub(n.FactsAt) > t.Settings.MaxAge.Duration() || t.ahead(n)
 }
@@ -173,6 +179,7 @@ func (t *importer) ahead(n puppetdb.Node) bool { return n.FactsAt.Sub(t.Now) > m
 // label matches a valid host name: an RFC 1123 label.
 var label = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
+// name sets the name of a new row from the node's certname or hostname fact, and reports whether it is valid.
 func (t *importer) name(n puppetdb.Node, row *inventory.Host) bool {
 	from := "its certname"
 	row.Name, _, _ = strings.Cut(n.Certname, ".")
@@ -188,6 +195,7 @@ func (t *importer) name(n puppetdb.Node, row *inventory.Host) bool {
 	return true
 }
 
+// address sets the row's address from the configured fact, and reports whether that is a usable IPv4 address.
 func (t *importer) address(n puppetdb.Node, row *inventory.Host) bool {
 	text, _ := n.Text(t.Settings.Address)
 	a, err := netip.ParseAddr(text)
@@ -206,6 +214,8 @@ func (t *importer) address(n puppetdb.Node, row *inventory.Host) bool {
 // zone matches a Kubernetes label value.
 var zone = regexp.MustCompile(`^[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$`)
 
+// failureDomain sets the row's failure domain, such as its rack, from a fact or a certificate extension. The value
+// becomes the Node's zone label, so it must be a valid label value.
 func (t *importer) failureDomain(n puppetdb.Node, row *inventory.Host) {
 	paths := []string{"trusted.extensions.pp_zone", "trusted.extensions.pp_datacenter"}
 	if t.Settings.FailureDomain != "" {
@@ -255,7 +265,8 @@ func (t *importer) noteHandWritten(n puppetdb.Node, h inventory.Host) {
 	}
 }
 
-// absent handles an imported row whose node PuppetDB no longer returns. The row is kept unless it is ignored or now hand-written.
+// absent handles an imported row whose node PuppetDB no longer returns. The row is kept unless it is ignored or now
+// hand-written.
 func (t *importer) absent(h inventory.Host) {
 	switch s := t.Statuses[h.Certname]; {
 	case slices.Contains(t.Settings.Ignore, h.Certname):

@@ -30,12 +30,12 @@ const (
 	NoFailureDomain Kind = "no-failure-domain" // its failure domain is unknown
 	NoHostKey       Kind = "no-host-key"       // its host key is unknown
 	Absent          Kind = "absent"            // PuppetDB does not have it any more
-	Deactivated     Kind = "deactivated"
-	Expired         Kind = "expired"
-	Stale           Kind = "stale"          // its facts are old
-	Failing         Kind = "failing"        // its agent's last run failed
-	NoopPending     Kind = "noop-pending"   // its agent has pending changes in noop mode
-	CachedCatalog   Kind = "cached-catalog" // its agent fell back to a cached catalog
+	Deactivated     Kind = "deactivated"       // it was deactivated in PuppetDB
+	Expired         Kind = "expired"           // PuppetDB expired it, because it stopped reporting
+	Stale           Kind = "stale"             // its facts are old
+	Failing         Kind = "failing"           // its agent's last run failed
+	NoopPending     Kind = "noop-pending"      // its agent has pending changes in noop mode
+	CachedCatalog   Kind = "cached-catalog"    // its agent fell back to a cached catalog
 )
 
 // kept is the last part of the message about a node that is gone from PuppetDB.

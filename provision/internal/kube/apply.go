@@ -30,7 +30,7 @@ func (c *Client) Apply(ctx context.Context, obj *unstructured.Unstructured) erro
 		return fmt.Errorf("apply %s: it is being deleted", key)
 	}
 	if key.Kind == "CustomResourceDefinition" {
-		c.kinds.changed()
+		c.kinds.changed() // the cached preferred API versions may be outdated
 	}
 	return nil
 }
@@ -60,8 +60,8 @@ func (c *Client) Delete(ctx context.Context, ref Ref) error {
 	return nil
 }
 
-// target returns the client for an object. A missing namespace is an error and never means
-// "default".
+// target returns the dynamic client for an object. An unknown kind refreshes the discovery cache, unless that was
+// already done after since. A missing namespace is an error and never means "default".
 func (c *Client) target(ctx context.Context, ref Ref, since time.Time) (dynamic.ResourceInterface, error) {
 	r, err := c.kinds.find(ctx, ref.gvk(), since)
 	switch {
@@ -79,6 +79,7 @@ func (c *Client) target(ctx context.Context, ref Ref, since time.Time) (dynamic.
 	return c.dynamic.Resource(r.gvr), nil
 }
 
+// apply sends a server-side apply that takes over conflicting fields from other field managers.
 func apply(ctx context.Context, to dynamic.ResourceInterface, obj *unstructured.Unstructured, dryRun []string) (*unstructured.Unstructured, error) {
 	body, err := obj.MarshalJSON()
 	if err != nil {

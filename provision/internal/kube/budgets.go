@@ -9,9 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// Blocked returns a message for each PodDisruptionBudget that would block a drain of the nodes in gone forever,
-// because it requires all of its pods, and for each pod with several budgets. Budgets that block evictions only
-// until more pods are ready are not included.
+// Blocked explains why a drain of the nodes in gone could never finish. It returns a message for each
+// PodDisruptionBudget that requires all of its pods to be available, and for each pod with several budgets. Budgets
+// that block evictions only until more pods are ready are not included.
 func (l Load) Blocked(gone ...string) []string {
 	moving := l.Evicted(gone...)
 	covers := map[string][]string{} // pod name → names of its budgets

@@ -11,8 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// ForgetRequests deletes all certificate requests of a deleted node: its own, and those made with a
-// bootstrap token when it joined.
+// ForgetRequests deletes the CertificateSigningRequests of a deleted node: those that its kubelet made as the node,
+// and those made with a bootstrap token when it joined.
 func (c *Client) ForgetRequests(ctx context.Context, node string) error {
 	requests := c.typed.CertificatesV1().CertificateSigningRequests()
 	for _, signer := range []string{certsv1.KubeAPIServerClientKubeletSignerName, certsv1.KubeletServingSignerName} {

@@ -22,7 +22,8 @@ import (
 // FieldManager is the name under which drover sets fields. The API records it in managedFields.
 const FieldManager = "drover"
 
-// drover may delete objects that have this label, if drover's field manager set it.
+// ManagedByLabel with the value ManagedBy marks an object as drover's. drover may delete such an object, provided
+// that its own field manager set the label.
 const (
 	ManagedByLabel = "app.kubernetes.io/managed-by"
 	ManagedBy      = "drover"
@@ -53,12 +54,12 @@ type Client struct {
 	dynamic   dynamic.Interface
 	metadata  metadata.Interface
 	typed     kubernetes.Interface
-	kinds     *kinds
+	kinds     *kinds // cache of the kinds that the API serves
 	transport *http.Transport
 	// http is for endpoints that are not API objects, such as /readyz.
 	http   *http.Client
 	server string
-	probes probes
+	probes probes // cache of the output of failed readiness probes
 }
 
 // Connect creates a client. It does not connect before the first request.

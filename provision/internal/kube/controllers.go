@@ -12,9 +12,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// controller follows owner references from a pod's controller up to the topmost owner.
+// controller follows owner references from ref, a pod's controller, up to the topmost owner, such as from a
+// ReplicaSet to its Deployment. It stops early at an owner that no longer exists or is cluster-scoped.
 func (c *Client) controller(ctx context.Context, namespace string, ref *metav1.OwnerReference) (owner, error) {
-	since, visited := time.Now(), map[owner]bool{}
+	since := time.Now() // refresh API discovery at most once during this walk
+	visited := map[owner]bool{}
 	for {
 		found := owner{Kind: ref.Kind, Name: ref.Name}
 		if visited[found] { // the API accepts objects that own each other

@@ -16,11 +16,11 @@ import (
 // unless it set it.
 const excludedAnnotation = "drover.io/excluded"
 
-// removingAnnotation marks nodes that were cordoned in order to remove them. It identifies an interrupted
-// removal even if the node was already excluded and therefore has no excludedAnnotation.
+// removingAnnotation marks nodes that drover cordoned in order to remove them. It identifies an interrupted removal
+// even if another client had set the exclusion label, so that the node has no excludedAnnotation.
 const removingAnnotation = "drover.io/leaving"
 
-// Cordon cordons a node, or uncordons it.
+// Cordon cordons a node or, if yes is false, uncordons it. Either way it clears removingAnnotation.
 func (c *Client) Cordon(ctx context.Context, name string, yes bool) error {
 	var value any
 	if yes {
@@ -48,7 +48,7 @@ func (c *Client) Exclude(ctx context.Context, name string) error {
 	}})
 }
 
-// Include reverts Exclude. It does nothing if the exclusion was made by others.
+// Include reverts Exclude. It does nothing unless drover set the label.
 func (c *Client) Include(ctx context.Context, name string) error {
 	n, err := c.typed.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) || err == nil && n.Annotations[excludedAnnotation] == "" {
@@ -75,6 +75,7 @@ func (c *Client) ExcludedByDrover(ctx context.Context, name string) (bool, error
 	return n.Annotations[excludedAnnotation] != "", nil
 }
 
+// patchUse applies a JSON merge patch to a Node. A nil value deletes a field.
 func (c *Client) patchUse(ctx context.Context, name string, change map[string]any) error {
 	patch, err := json.Marshal(change)
 	if err != nil {

@@ -36,6 +36,7 @@ func (r Refusal) String() string {
 	return fmt.Sprintf("certificate request %s of %s: %s", r.Request, r.User, r.Reason)
 }
 
+// The user name prefix and the group of kubelets, and the user name prefix of bootstrap tokens.
 const (
 	nodeUser      = "system:node:"
 	nodeGroup     = "system:nodes"
@@ -80,6 +81,7 @@ func (c *Client) ApproveServing(ctx context.Context, known map[string]Addresses)
 	return slices.Compact(approved), refused, errors.Join(failed...)
 }
 
+// decided reports whether a request is already approved, denied or signed.
 func decided(r certsv1.CertificateSigningRequest) bool {
 	return len(r.Status.Certificate) > 0 || slices.ContainsFunc(r.Status.Conditions,
 		func(c certsv1.CertificateSigningRequestCondition) bool {

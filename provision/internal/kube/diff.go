@@ -11,8 +11,10 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// compare lists the fields that an apply would change, in order. Fields that the API server
-// maintains are ignored.
+// This file describes, field by field, how an object in the cluster differs from the one that drover wants.
+
+// compare lists the fields that an apply would change. live is the object in the cluster, and applied the result of a
+// dry-run apply of the wanted object. Fields that the API server maintains are ignored.
 func compare(live, applied *unstructured.Unstructured) []string {
 	d := differ{hide: isSecret(KeyOf(applied))}
 	d.values("", strip(live), strip(applied))
@@ -36,8 +38,8 @@ func strip(obj *unstructured.Unstructured) map[string]any {
 
 // differ compares two values and collects their differences.
 type differ struct {
-	hide  bool // report field names without their values
-	found []string
+	hide  bool     // report field names without their values
+	found []string // one line per difference, such as "spec.replicas: 1 → 2"
 }
 
 func (d *differ) values(path string, live, want any) {
@@ -79,8 +81,8 @@ func (d *differ) maps(path string, live, want map[string]any) {
 	}
 }
 
-// lists compares items by name if all items have one, as containers and variables do. Otherwise it
-// compares them by index.
+// lists compares items by name if all items have one, as containers and environment variables do. Lists of scalars are
+// compared as a whole, and all others by index.
 func (d *differ) lists(path string, live, want []any) {
 	l, okLive := byName(live)
 	w, okWant := byName(want)
@@ -107,6 +109,7 @@ func (d *differ) lists(path string, live, want []any) {
 	}
 }
 
+// named compares two lists whose items all have names. l and w are live and want, indexed by name.
 func (d *differ) named(path string, live, want []any, l, w map[string]any) {
 	before := len(d.found)
 	keys := maps.Clone(l)
@@ -144,6 +147,7 @@ func byName(list []any) (map[string]any, bool) {
 	return out, true
 }
 
+// scalars reports whether a list contains neither maps nor lists.
 func scalars(list []any) bool {
 	return !slices.ContainsFunc(list, func(v any) bool {
 		switch v.(type) {
@@ -157,6 +161,7 @@ func scalars(list []any) bool {
 // absent stands for a missing field, as opposed to a null one.
 type absent struct{}
 
+// note records one difference.
 func (d *differ) note(path string, live, want any) {
 	switch {
 	case d.hide && live == absent{}:
@@ -171,8 +176,7 @@ func (d *differ) note(path string, live, want any) {
 	}
 }
 
-// describeChange formats two different values. Of texts with several lines it returns the first line that
-// differs.
+// describeChange formats two different values. For multi-line strings it returns only the first line that differs.
 func describeChange(live, want any) (l, w string) {
 	a, aText := live.(string)
 	b, bText := want.(string)

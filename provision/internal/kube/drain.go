@@ -68,6 +68,7 @@ func (c *Client) DeletePodsOf(ctx context.Context, node string) error {
 	return notReady(left)
 }
 
+// evictable reports whether a drain evicts the pod. DaemonSet pods and static pods (mirror pods) stay.
 func evictable(p *corev1.Pod) bool {
 	if _, shadow := p.Annotations[corev1.MirrorPodAnnotationKey]; shadow {
 		return false
@@ -76,7 +77,8 @@ func evictable(p *corev1.Pod) bool {
 	return by == nil || by.Kind != "DaemonSet" && by.Kind != "Node"
 }
 
-// Problems returns the reasons not to drain these pods.
+// Problems returns the reasons not to drain these pods, each with the flag that overrides it. Pods that drover itself
+// applied never block a drain, and neither do the pods of a dead host.
 func (d Drain) Problems(pods []corev1.Pod) diag.Problems {
 	if d.Dead {
 		return nil

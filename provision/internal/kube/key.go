@@ -39,8 +39,8 @@ func (r Ref) gvk() schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: r.Group, Version: r.Version, Kind: r.Kind}
 }
 
-// Own labels an object as managed by drover, so that drover may delete it when it is no longer
-// wanted.
+// Own sets the label app.kubernetes.io/managed-by=drover on an object. drover may delete an object with this label when
+// the object is no longer wanted.
 func Own(obj *unstructured.Unstructured) {
 	labels := obj.GetLabels()
 	if labels == nil {

@@ -14,6 +14,8 @@ import (
 	"k8s.io/client-go/discovery"
 )
 
+// This file maps kinds to REST resources, using API discovery.
+
 // resource is the REST resource of a kind.
 type resource struct {
 	gvr        schema.GroupVersionResource
@@ -102,6 +104,8 @@ func (k *kinds) all(ctx context.Context) ([]schema.GroupVersionKind, error) {
 	return out, nil
 }
 
+// refresh reloads the cache from API discovery. The caller holds k.mu. A group that fails is recorded in broken, so
+// that the other groups remain usable.
 func (k *kinds) refresh(ctx context.Context) error {
 	asked := time.Now()
 	groups, lists, err := k.discovery.ServerGroupsAndResourcesWithContext(ctx)

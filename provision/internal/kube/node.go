@@ -23,8 +23,8 @@ type Node struct {
 	Taints []corev1.Taint
 	// Annotations are set in addition to those in which drover records what it manages.
 	Annotations map[string]string `json:",omitempty"`
-	// Unverified marks a Node that has yet to pass drover's check with a test pod. Excluded keeps it from
-	// announcing Service addresses until then. Both only matter when the Node is created.
+	// Unverified marks a Node on which drover has yet to reach a test pod over the network. Excluded adds a label that
+	// keeps the node from announcing Service addresses over BGP until then. Both only matter when the Node is created.
 	Unverified, Excluded bool `json:"-"`
 }
 
@@ -261,8 +261,8 @@ func split(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
 }
 
-// compareNodes lists what an apply would change. If others set a wanted label before drover did,
-// the annotation that records drover's labels differs.
+// compareNodes lists the labels, annotations and taints that an apply would change. A wanted label that another client
+// has already set still causes a difference, in the managedLabels annotation.
 func compareNodes(have, want *corev1.Node) []string {
 	var d differ
 	d.maps("metadata.labels", anyMap(have.Labels), anyMap(want.Labels))

@@ -13,7 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// NodeState is the state of a node in the API.
+// NodeState summarizes a Node object: its identity, its health, and whether it is in service. A node is out of service
+// if it is cordoned and excluded, that is, labeled so that Calico stops announcing Service addresses from it.
 type NodeState struct {
 	Name             string
 	UID              string
@@ -21,13 +22,13 @@ type NodeState struct {
 	Trouble          string     // why it is not Ready; empty if it is
 	KubeletAlive     bool       // its kubelet reports its status, Ready or not
 	Cordoned         bool       // spec.unschedulable is set
-	CordonedToRemove bool       // it was cordoned in order to remove it
-	ExcludedToRemove bool       // drover set the label described at Excluded, in order to remove the node
-	Excluded         bool       // a label keeps it from announcing Service addresses over BGP
+	CordonedToRemove bool       // drover cordoned it in order to remove it
+	ExcludedToRemove bool       // drover excluded it in order to remove it
+	Excluded         bool       // it has the label exclude-from-external-load-balancers, from any client
 	Kubelet          string     // version of its kubelet
 	Address          netip.Addr // its InternalIP; invalid until its kubelet has reported
 	Master           bool       // it has the control-plane label
-	Finalizers       string     // they block its deletion; separated by commas
+	Finalizers       string     // the Node's finalizers, separated by commas
 }
 
 // Exists reports whether there is such a Node.
@@ -61,6 +62,8 @@ func (n Nodes) States() []NodeState {
 	return out
 }
 
+// nodeStateOf summarizes a Node. drover also excludes a new node until a test pod on it has been reached
+// (unverifiedAnnotation). That exclusion counts as ExcludedToRemove only if the node is cordoned too.
 func nodeStateOf(n *corev1.Node) NodeState {
 	_, master := n.Labels["node-role.kubernetes.io/control-plane"]
 	return NodeState{

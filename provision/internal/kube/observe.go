@@ -65,9 +65,10 @@ func (c *Client) Observe(ctx context.Context, objs []*unstructured.Unstructured)
 	return out
 }
 
-// maxComparisons is how often an object is compared again if it was changed meanwhile.
+// maxComparisons limits the attempts to compare an object that other clients change during the comparison.
 const maxComparisons = 5
 
+// observe compares one object. If its kind is unknown, API discovery is repeated unless it has run after since.
 func (c *Client) observe(ctx context.Context, obj *unstructured.Unstructured, since time.Time) Observation {
 	key := KeyOf(obj)
 	target, err := c.target(ctx, Ref{Key: key, Version: obj.GroupVersionKind().Version}, since)
@@ -90,6 +91,7 @@ func observeAt(ctx context.Context, target dynamic.ResourceInterface, obj *unstr
 	return o
 }
 
+// unknown returns an Observation in the state Unknown. The values of a Secret are removed from err.
 func unknown(key Key, err error) Observation {
 	return Observation{Err: redactSecret(key, err)}
 }

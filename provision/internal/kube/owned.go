@@ -55,6 +55,7 @@ func (c *Client) Owned(ctx context.Context, of ...schema.GroupKind) ([]Ref, erro
 	return out, nil
 }
 
+// owned is Owned for one kind. If the kind is unknown, API discovery is repeated unless it has run after since.
 func (c *Client) owned(ctx context.Context, gvk schema.GroupVersionKind, since time.Time) ([]Ref, error) {
 	r, err := c.kinds.find(ctx, gvk, since)
 	var unknown *UnknownKindError

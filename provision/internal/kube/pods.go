@@ -96,10 +96,11 @@ func (c *Client) Workloads(ctx context.Context, on ...string) ([]Workload, error
 // owner is the topmost owner of a pod.
 type owner struct {
 	Kind, Name string
-	ours       bool
+	ours       bool // drover applied it, so it is not a workload of the users
 }
 
-// topController follows a pod's owner references: the pods of a Deployment belong to its ReplicaSets.
+// topController follows a pod's owner references to the topmost owner, such as the Deployment above a ReplicaSet. seen
+// caches the results by the pod's direct controller.
 func (c *Client) topController(ctx context.Context, pod *corev1.Pod, seen map[Key]owner) (owner, error) {
 	ref := metav1.GetControllerOf(pod)
 	if ref == nil {
@@ -157,6 +158,7 @@ func podTrouble(p *corev1.Pod) string {
 	return "is not Ready: " + cmp.Or(p.Status.Reason, strings.ToLower(string(p.Status.Phase)), "not started")
 }
 
+// containerTrouble says why a container is not ready. It is empty if the container is ready or exited with code 0.
 func containerTrouble(s corev1.ContainerStatus) string {
 	ended := func(t *corev1.ContainerStateTerminated) string {
 		return strings.TrimSuffix(fmt.Sprintf("ended with exit code %d: %s", t.ExitCode,

@@ -88,6 +88,7 @@ func (c *Client) NodesReady(ctx context.Context, names ...string) error {
 	return have.Ready(names...)
 }
 
+// nodeTrouble says why a node is not Ready or has no pod network. It is empty for a healthy node. n may be nil.
 func nodeTrouble(n *corev1.Node) string {
 	if n == nil {
 		return "has no Node object"
@@ -146,6 +147,7 @@ func (c *Client) Established(ctx context.Context, names ...string) error {
 	return notReady(bad)
 }
 
+// crdTrouble says why a CustomResourceDefinition is not established. It is empty if it is.
 func crdTrouble(crd *unstructured.Unstructured) string {
 	conditions, _, _ := unstructured.NestedSlice(crd.Object, "status", "conditions")
 	is := func(kind, status string) (string, bool) {

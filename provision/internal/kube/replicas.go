@@ -14,8 +14,8 @@ import (
 // ReadyReplicas records, before a node is drained, how many ready pods each affected controller has.
 // ReplicasRestored compares against it to tell when the evicted pods have been replaced.
 type ReadyReplicas struct {
-	controllers map[types.UID]Key
-	ready       map[types.UID]int
+	controllers map[types.UID]Key // the controllers with pods to evict, by UID
+	ready       map[types.UID]int // their ready pods on all nodes, by controller UID
 }
 
 // ReadyReplicas counts the ready pods of each controller that has pods to evict from a node.

@@ -7,6 +7,8 @@ import (
 	resourcehelper "k8s.io/component-helpers/resource"
 )
 
+// This file sums up resource requests and node capacities from a Load, a snapshot of the cluster's nodes and pods.
+
 // Amount is CPU in millicores and memory in bytes.
 type Amount struct{ CPU, Memory int64 }
 

@@ -30,6 +30,7 @@ func (c *Client) RolledOut(ctx context.Context, down []string, keys ...Key) erro
 	return notReady(bad)
 }
 
+// rollout says what the rollout of k still lacks. It is empty if the rollout is complete.
 func (c *Client) rollout(ctx context.Context, k Key, down []string) (string, error) {
 	switch k.Kind {
 	case "Deployment":
@@ -59,7 +60,7 @@ func (c *Client) rollout(ctx context.Context, k Key, down []string) (string, err
 // unreachablePods counts the pods on nodes that are down, as the API still reports them.
 type unreachablePods struct {
 	nodes     int32 // nodes that are down and have a Node object
-	pods      int32
+	pods      int32 // pods on those nodes, except terminating ones
 	available int32 // pods that the API still reports as available
 	// unschedulable are pods that cannot be scheduled while those nodes are down, because of
 	// anti-affinity or topology spread.
@@ -139,8 +140,8 @@ func deploymentTrouble(d *appsv1.Deployment, l unreachablePods) string {
 	return ""
 }
 
-// daemonSetTrouble says what a DaemonSet lacks. It counts nodes, because a node that never ran may
-// have no pod.
+// daemonSetTrouble says what a DaemonSet lacks. It lowers the wanted number by the nodes that are down, not by the pods
+// on them, because a node that never started may have no pod.
 func daemonSetTrouble(d *appsv1.DaemonSet, l unreachablePods) string {
 	want := d.Status.DesiredNumberScheduled - l.nodes
 	switch s := d.Status; {

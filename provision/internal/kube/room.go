@@ -43,8 +43,8 @@ func (l Load) KubeletAlive(name string) bool {
 	return slices.ContainsFunc(l.Nodes, func(n corev1.Node) bool { return n.Name == name && kubeletAlive(&n) })
 }
 
-// Serves reports whether a node remains, besides those in gone, that accepts pods and announces
-// service addresses.
+// Serves reports whether a node remains, besides those in gone, that is Ready, accepts pods and announces Service
+// addresses over BGP.
 func (l Load) Serves(gone ...string) bool {
 	return slices.ContainsFunc(l.Nodes, func(n corev1.Node) bool {
 		return !slices.Contains(gone, n.Name) && nodeTrouble(&n) == "" && !n.Spec.Unschedulable && n.Labels[corev1.LabelNodeExcludeBalancers] == ""
@@ -75,6 +75,8 @@ func (l Load) WithoutRoom(gone ...string) []string {
 	slices.SortFunc(evicted, func(a, b corev1.Pod) int {
 		return cmp.Or(cmp.Compare(resources(&b).CPU, resources(&a).CPU), cmp.Compare(podName(&a), podName(&b)))
 	})
+	// Group the evicted pods into workloads of identical pods. index maps a workload's key to its position in
+	// workloads, and moving maps that position to the evicted pods.
 	var workloads []placement.Workload
 	index, moving, controllers := map[string]int{}, map[int][]*corev1.Pod{}, map[string]bool{}
 	for i := range evicted {
@@ -110,6 +112,7 @@ func (l Load) WithoutRoom(gone ...string) []string {
 	}
 	var out []string
 	for at, o := range placement.Place(nodes, workloads).WorstOutcomes() {
+		// The simulation only counts the replicas that do not fit. They are identical, so name the last ones.
 		for _, p := range moving[at][len(moving[at])-o.Missing:] {
 			out = append(out, fmt.Sprintf("%s (%s)", podName(p), whyPending(p, o)))
 		}
@@ -149,6 +152,7 @@ func reserve(n *placement.Node, requested corev1.ResourceList) {
 	}
 }
 
+// whyPending explains why a pod would stay Pending, given the simulated outcome of its workload.
 func whyPending(p *corev1.Pod, o placement.Outcome) string {
 	switch o.Short {
 	case placement.ShortNode:

@@ -11,10 +11,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
+// This file finds unready pods and collects their events and logs, for error messages.
+
 // UnreadyPod is a pod that is not ready.
 type UnreadyPod struct {
 	Namespace, Name, Node string
-	Why                   string
+	Why                   string // such as "is not scheduled: …"
 	Container             string // the failing container, if it ever ran and so has a log
 }
 
@@ -79,10 +81,10 @@ func (c *Client) selector(ctx context.Context, k Key) (*metav1.LabelSelector, er
 }
 
 const (
-	maxEvents = 8
+	maxEvents = 8 // how many of a pod's latest events are shown
 	// logLines is how many lines of a container's log are read.
 	logLines = 10
-	// maxLine is the maximum length of a line.
+	// maxLine is the length to which event messages and log lines are truncated.
 	maxLine = 400
 )
 

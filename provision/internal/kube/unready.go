@@ -20,8 +20,8 @@ const (
 	maxUnready = 3
 	// slow is how long a pod that is starting normally may be unready before the message lists it.
 	slow = 15 * time.Second
-	// probeAgain is how often the events of a pod are read. They have no index, so the API reads the
-	// events of the whole namespace each time.
+	// probeAgain is the minimum interval between two reads of a pod's events. Events have no index, so the API server
+	// scans those of the whole namespace each time.
 	probeAgain = 5 * time.Second
 )
 
@@ -69,8 +69,9 @@ type probes struct {
 	said map[types.UID]probe
 }
 
+// probe is the cache entry of one pod.
 type probe struct {
-	asked time.Time
+	asked time.Time // when the pod's events were last read
 	text  string
 }
 

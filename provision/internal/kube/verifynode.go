@@ -11,9 +11,9 @@ import (
 // repeats a check that was interrupted or failed. Nodes without it need no check.
 const unverifiedAnnotation = "drover.io/unproven"
 
-// markUnverified marks a new Node as not verified. If n.Excluded is set, it also adds the label that keeps
-// the node from announcing Service addresses over BGP. If the inventory sets that label itself, it is not
-// recorded as drover's, so it stays after the verification.
+// markUnverified marks a new Node as not verified. If n.Excluded is set, it also adds the label that keeps the node
+// from announcing Service addresses over BGP, and excludedAnnotation, which lets drover remove that label later. If
+// n.Labels already has the label, the operator wants it permanently, so the annotation is left out.
 func (n Node) markUnverified(fresh *corev1.Node) {
 	if !n.Unverified {
 		return
@@ -40,7 +40,7 @@ func (c *Client) GetNode(ctx context.Context, name string) (Nodes, error) {
 	return c.nodes(ctx, []Node{{Name: name}})
 }
 
-// MarkVerified removes the mark of a node that has been verified.
+// MarkVerified removes unverifiedAnnotation from a node whose test pod has been reached.
 func (c *Client) MarkVerified(ctx context.Context, name string) error {
 	return c.patchUse(ctx, name, map[string]any{"metadata": map[string]any{"annotations": map[string]any{unverifiedAnnotation: nil}}})
 }

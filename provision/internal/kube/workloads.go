@@ -20,7 +20,8 @@ type Placed struct {
 	Loose []string
 }
 
-// Placed groups the pods by controller.
+// Placed groups the pods by controller. A DaemonSet gets no replica count, because the simulator places one of its pods
+// on every node that accepts it.
 func (l Load) Placed() Placed {
 	out := Placed{Fixed: map[string]placement.Resources{}}
 	index := map[string]int{}

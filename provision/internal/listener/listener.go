@@ -46,7 +46,8 @@ func Start(ctx context.Context, h host.Writer, at []netip.AddrPort) (stop func(c
 	return func(ctx context.Context) error { return stopUnit(ctx, h, unit) }, err
 }
 
-// inProc formats an address as /proc/net/tcp does on a little-endian host.
+// inProc formats an address as /proc/net/tcp does on a little-endian host. The script looks there to see whether the
+// ports are open.
 func inProc(a netip.AddrPort) string {
 	b := a.Addr().As4()
 	return fmt.Sprintf("%02X%02X%02X%02X:%04X", b[3], b[2], b[1], b[0], a.Port())

@@ -13,11 +13,12 @@ import (
 // file on a majority of the masters. Each claim has an epoch, a number that increases with every new
 // holder.
 type Request struct {
-	Claim
+	Claim // identifies the requesting run
+	// Observed is the state of the lock when the hosts were read for the plan. The first attempt uses the next epoch.
 	Observed Observation
 	// Wait is how long to wait for another run to release the lock.
 	Wait time.Duration
-	// Break lists the runs, from State.Runs, whose claims are overridden.
+	// Break lists the IDs of runs whose claims are overridden even though they have not expired.
 	Break []string
 	// Waiting is called once with the holder that is being waited for. It may be nil.
 	Waiting func(*BusyError)
@@ -54,8 +55,10 @@ func (f Fleet) acquire(ctx context.Context, r Request) (*Lease, error) {
 		if err := ctx.Err(); err != nil {
 			return nil, context.Cause(ctx)
 		}
-		// A conflicting claim may be gone by the time the master lists its claims.
 		rejections := refusals(replies)
+		// If neither another run's claim nor an outdated epoch explains the failure, too few masters are available.
+		// Rejections are retried for a while, because the conflicting claim may have been withdrawn before the master
+		// listed its claims.
 		if rival == nil && top < epoch && (len(rejections) == 0 || waited >= max(r.Wait, withdrawTime)) {
 			return nil, &NoQuorumError{Have: len(won), Of: max(len(f.Declared), len(f.Actual)), Errs: slices.Concat(errs, rejections, f.Unreachable)}
 		}
@@ -68,7 +71,7 @@ func (f Fleet) acquire(ctx context.Context, r Request) (*Lease, error) {
 		if rival != nil {
 			rival.Waited = waited
 			switch {
-			case rival.Dead():
+			case rival.Dead(): // its process ran on this machine and has exited
 				override = []string{rival.Run}
 				continue
 			case rival.Waited >= r.Wait && (rival.Waited >= withdrawTime || f.holdsLock(ctx, rival)):
@@ -101,7 +104,8 @@ func (f Fleet) claim(ctx context.Context, c call) []reply {
 	return out
 }
 
-// count returns the masters that granted the claim, the conflicting claim, the highest epoch and the errors.
+// count tallies the replies. won holds the masters that granted the claim. From the masters that rejected it, rival is
+// the valid claim with the most time left, or nil, and top is the highest epoch. errs holds the failed calls.
 func (f Fleet) count(replies []reply) (won map[string]Conn, rival *BusyError, top uint64, errs []error) {
 	won = map[string]Conn{}
 	for _, r := range replies {

@@ -13,8 +13,8 @@ import (
 // cluster. Entry is that run's claim: the lock file that it wrote on a master.
 type BusyError struct {
 	Entry
-	Master string // the master that reported the claim
-	Waited time.Duration
+	Master string        // the master that reported the claim
+	Waited time.Duration // how long this run waited for the lock
 }
 
 func (e *BusyError) Error() string {
@@ -47,8 +47,8 @@ func (*LostError) Immediately() bool { return true }
 
 // NoQuorumError means that too few masters are available to grant the lock.
 type NoQuorumError struct {
-	Have, Of int
-	Errs     []error
+	Have, Of int     // masters that granted the lock, and all masters
+	Errs     []error // why the others did not
 }
 
 func (e *NoQuorumError) Error() string {

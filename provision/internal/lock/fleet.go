@@ -26,8 +26,8 @@ const DefaultTTL = 2 * time.Minute
 // callLimit is the timeout of one call to a master.
 const callLimit = 10 * time.Second
 
-// Conn is a connection to a master. RunUnfenced must not wait for a free session, so that
-// other commands cannot delay a renewal.
+// Conn is an SSH connection to a master. RunUnfenced runs a command without checking that this run holds the lock. It
+// must not wait for a free SSH session, so that other commands cannot delay a renewal.
 type Conn interface {
 	Name() string
 	RunUnfenced(ctx context.Context, c host.Cmd) (host.Result, error)
@@ -60,8 +60,8 @@ type Fleet struct {
 	Masters []Conn // the reachable masters, in the same order for every run
 	Quorum
 	TTL time.Duration // defaults to DefaultTTL
-	Dir string        // defaults to Dir
-	// Unreachable holds the connection errors of the other masters.
+	Dir string        // directory of the claim files on a master; defaults to the constant Dir
+	// Unreachable holds the connection errors of the masters that are missing from Masters.
 	Unreachable []error
 
 	clock       clock
@@ -92,7 +92,7 @@ func (f Fleet) withDefaults() Fleet {
 
 // call holds the arguments of one invocation of lock.sh.
 type call struct {
-	verb     string
+	verb     string // "show", "take", "renew", "withdraw" or "release"
 	epoch    uint64
 	override []string // runs whose claims are ignored; "" stands for an unreadable claim
 	claim    Claim
@@ -109,6 +109,7 @@ func (f Fleet) command(c call) host.Cmd {
 	}}
 }
 
+// ask runs lock.sh on one master.
 func (f Fleet) ask(ctx context.Context, m Conn, c call) (answer, error) {
 	res, err := m.RunUnfenced(ctx, f.command(c))
 	if err != nil {
@@ -215,13 +216,14 @@ func (f Fleet) longest(replies []reply, run string) (top Entry) {
 	return top
 }
 
-// Observation is the state of the lock when the hosts were probed.
+// Observation is the state of the lock when drover read the hosts to make a plan. Comparing it with the epoch acquired
+// later shows whether another run may have changed the cluster in between.
 type Observation struct {
 	Epoch uint64 // the highest epoch
 	Held  bool   // that claim had not been released
 }
 
-// Observe derives an Observation from the probed files of each master, given as path → content.
+// Observe derives an Observation from the files that were read from each master, given as path → content.
 func Observe(texts ...map[string]string) (s Observation) {
 	for _, files := range texts {
 		for name, text := range files {

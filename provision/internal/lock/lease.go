@@ -11,13 +11,16 @@ import (
 // Lease is a run's time-limited hold on the cluster-wide lock. It is backed by claims, which are lock files on a
 // majority of the masters that expire unless renewed. Its context is canceled when the lock is lost.
 type Lease struct {
-	Epoch uint64 // the fencing token; 0 for an Unfenced lease
+	// Epoch increases with every new holder of the lock. It is a fencing token: a host rejects changes with a lower
+	// epoch than it has already seen. It is 0 for an Unfenced lease.
+	Epoch uint64
 	Claim Claim
-	// Fresh reports that no other run held the lock at or after the time of Request.Observed, so a plan made then is still valid.
+	// Fresh reports that no other run has held the lock since this run read the hosts (Request.Observed), so a plan
+	// made from that data is still valid.
 	Fresh bool
 
 	fleet   Fleet
-	masters []Conn
+	masters []Conn // the masters that granted the claim
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	stop    context.CancelFunc // stops the renewal
@@ -122,7 +125,8 @@ func (l *Lease) Permit(ctx context.Context) (context.Context, context.CancelFunc
 // MarkLost ends the lease after a host has reported a higher epoch.
 func (l *Lease) MarkLost(why string) { l.lose(&LostError{Why: why}) }
 
-// renew renews the lease until the lock is lost or released.
+// renew renews the lease until the lock is lost or released: after each third of the TTL, and ten times as often after
+// a failure.
 func (l *Lease) renew(ctx context.Context) {
 	defer close(l.ended)
 	var last error
@@ -184,6 +188,7 @@ func (l *Lease) renewClaims(ctx context.Context) (taken bool, err error) {
 		if l.fleet.Majority(func(m string) bool { return yes[m] }) {
 			return false, nil
 		}
+		// The lock is not lost while the masters that did not reject the renewal could still form a majority.
 		possible := l.fleet.Majority(func(m string) bool { return l.has(m) && !no[m] })
 		if possible {
 			return false, fmt.Errorf("%w", orElse(err, "too few masters confirmed it"))

@@ -57,8 +57,8 @@ func startedAt(proc string, pid int) string {
 	return fields[19]
 }
 
-// Dead reports whether the claim's process ran on this machine and has exited. There is then no need to wait for the claim to
-// expire.
+// Dead reports whether the process that made the claim (a lock file on a master) ran on this machine and has exited.
+// There is then no need to wait for the claim to expire.
 func (c Claim) Dead() bool {
 	const proc = "/proc"
 	own := strings.Split(processID(proc, os.Getpid()), "/")
@@ -71,5 +71,5 @@ func (c Claim) Dead() bool {
 		return true
 	}
 	started := startedAt(proc, c.PID)
-	return started != "" && started != its[3]
+	return started != "" && started != its[3] // another process has reused the PID
 }

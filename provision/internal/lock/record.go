@@ -37,7 +37,7 @@ type Claim struct {
 type Entry struct {
 	Epoch uint64
 	Claim
-	Released bool
+	Released bool // its run gave it up before it expired
 	// Left is the time until the claim expires and Age the time since it was granted, by the master's clock.
 	Left, Age time.Duration
 }
@@ -100,7 +100,8 @@ func Parse(name, text string) (Entry, bool) {
 	return e, true
 }
 
-// answer is the output of lock.sh: the result of the call and all claims on that master.
+// answer is the output of lock.sh, the script that manages the claims on a master: the result of the call, and all
+// claims there.
 type answer struct {
 	result  string
 	entries []Entry
@@ -114,6 +115,7 @@ const (
 	gone       = "gone"   // our claim is not there any more
 )
 
+// marker starts each section header in the output of lock.sh.
 const marker = "@@drover-lock@@ "
 
 // parseAnswer parses the output of lock.sh.

@@ -29,12 +29,12 @@ const writeBudget = 30 * time.Second
 // Pings is how many packets each peer is sent.
 const Pings = 20
 
-// Scope selects the measurements. Live allows the disk test even while etcd runs, and Peers lists the addresses
-// to ping. CPU steal is always measured.
+// Scope selects what to measure on a host: the write latency of etcd's disk, and the round-trip time to other hosts.
+// CPU steal is always measured.
 type Scope struct {
-	Writes int // number of test writes to etcd's disk
-	Live   bool
-	Peers  []netip.Addr
+	Writes int          // number of test writes to etcd's disk; 0 skips the disk test
+	Live   bool         // run the disk test even while etcd runs
+	Peers  []netip.Addr // addresses to ping
 }
 
 // Figures holds the results for one host.

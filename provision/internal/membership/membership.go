@@ -19,7 +19,7 @@ const Path = Dir + "/cluster.drover"
 // Note is the content of a membership file. Fields that older versions did not write are empty.
 type Note struct {
 	Cluster  string
-	UID      string // the key ID of the cluster CA
+	UID      string // identifies the cluster; it is the key ID of the cluster CA
 	Host     string // the host's name in the inventory
 	Settings Settings
 }
@@ -39,8 +39,8 @@ type Setting struct {
 	Why, Instead string
 }
 
-// Form returns the part of a value that must be equal on all hosts. For Kubernetes that is the minor version, because patch
-// releases are upgraded host by host.
+// Form returns the part of a value that must be equal on all hosts. For Kubernetes that is the minor version, such as
+// 1.32, because patch releases are upgraded host by host. For other settings it is the whole value.
 func (s Setting) Form(value string) string {
 	if s.Name != "kubernetes" {
 		return value

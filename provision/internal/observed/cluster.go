@@ -17,6 +17,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 )
 
+// This file holds the second half of Collect: after the hosts have been read over SSH, it queries the Kubernetes API
+// and etcd. c.want is the command's request, and the results go into c.State.
+
 // askCluster queries the Kubernetes API and etcd for the cluster's members, and for the other data that the
 // request needs.
 func (c *collector) askCluster(ctx context.Context) {
@@ -41,6 +44,7 @@ func (c *collector) askCluster(ctx context.Context) {
 	if c.newcomers() {
 		c.askRuns(ctx)
 	}
+	// Listing all pods is skipped if the caller is about to collect again with more hosts (Widens).
 	if c.want.Workloads && (c.want.Widens == nil || !c.want.Widens(c.State)) {
 		c.API.Load, c.API.LoadErr = c.State.Access.Load(ctx)
 	}
@@ -75,7 +79,8 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	}
 }
 
-// noted returns the masters that have a membership file. This list is the fallback if etcd is unavailable.
+// noted returns the masters that have a membership file, which drover writes when a host joins. This list stands in for
+// etcd's member list if etcd is unavailable.
 func (c *collector) noted() []string {
 	var names []string
 	for _, m := range c.Cluster.KubeMasters {
@@ -103,7 +108,8 @@ func peers(ctx context.Context, a *cluster.Client) (map[string]bool, error) {
 	return found, err
 }
 
-// mastersJoin reports whether a master is to become a member of etcd.
+// mastersJoin reports whether a master is to become a member of etcd: its machine is being replaced, or it is reachable
+// but has not joined yet. Only a command with Targets, the hosts to configure, adds members.
 func (c *collector) mastersJoin() bool {
 	replaced := func(h inventory.Host) bool { return slices.Contains(c.want.Replaced, h.Name) }
 	return c.want.Targets != nil &&
@@ -120,7 +126,8 @@ func (c *collector) mastersLeave() (names []string) {
 	return names
 }
 
-// agreed returns etcd's status and the member list confirmed by a quorum.
+// agreed returns etcd's status and the member list confirmed by a quorum. Without a quorum it returns the status and an
+// error.
 func agreed(ctx context.Context, access *cluster.Client) (etcd.Status, []etcd.Member, error) {
 	client, err := access.Etcd()
 	if err != nil {

@@ -38,29 +38,31 @@ type Request struct {
 	// Keys holds the CAs and keys for a new cluster. If a cluster exists, Collect overwrites it with that
 	// cluster's.
 	Keys *trust.Bundle
-	// Resets lists what drover may have installed on the hosts to reset.
+	// Resets lists, for each host to reset, the units and files that drover may have installed there.
 	Resets []reset.Host
-	// Inspect ignores hosts of other clusters when identifying the cluster.
+	// Inspect tolerates hosts whose membership file names another cluster or host: they are left out when the cluster
+	// is identified.
 	Inspect bool
-	// Widens reports whether the caller will observe again with more hosts. Pods are then not listed yet. It may be nil.
+	// Widens reports whether, given this state, the caller will call Collect again with more hosts. The pods are then
+	// not listed in this call. It may be nil.
 	Widens func(*State) bool
 }
 
 // errNotAsked marks data that was not collected because the request did not need it.
 var errNotAsked = errors.New("it was not asked for")
 
-// collector collects one state.
+// collector holds the working data of one call of Collect, and the State that it fills in.
 type collector struct {
 	Source
 	want Request
 	*State
 
 	wanted    chan struct{} // closed once resources is set
-	resources resource.Set
+	resources resource.Set  // the result of want.Wanted
 	prober    facts.Prober
 	probed    chan struct{} // closed once the first master has been probed
-	firstKeys *trust.Bundle // credentials from the first master; nil if its trust bundle is incomplete
-	ahead     *prefetch     // nil if no prefetch was started
+	firstKeys *trust.Bundle // credentials from the first master; nil if it could not provide them
+	ahead     *prefetch     // reads API objects during the probes; nil if not started
 }
 
 // Collect connects to the hosts, reads their state with one script each (the probe), and then queries the
@@ -78,6 +80,7 @@ func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 		return nil, c.interrupted(ctx)
 	}
 	c.Masters = c.noted()
+	// Decide from the hosts whether the cluster exists (Phase) and which master has its CAs (CAHolder).
 	if c.Result, c.Err = identity.Of(s.Cluster, c.own()); c.Err == nil {
 		if c.KeysErr = c.readKeys(ctx); c.KeysErr != nil {
 			c.Result = identity.Result{}
@@ -93,7 +96,8 @@ func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 	return c.State, nil
 }
 
-// own returns the probe results from which the cluster is identified.
+// own returns the probe results from which the cluster is identified: all of them or, with Request.Inspect, all but
+// those of hosts that belong elsewhere.
 func (c *collector) own() map[string]facts.Snapshot {
 	if !c.want.Inspect {
 		return c.Probes
@@ -194,7 +198,7 @@ func (c *collector) interrupted(ctx context.Context) error {
 	return e
 }
 
-// Probe reads the state of a host, or of a BIG-IP through its routing shell.
+// Probe reads the state of a host, or of a BIG-IP through its routing shell (imish).
 func (s Source) Probe(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error) {
 	if _, bigIP := s.Cluster.BigIP(name); bigIP {
 		return facts.RoutingShell(ctx, s.Fleet.Reader(name))

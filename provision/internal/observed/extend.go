@@ -10,9 +10,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/resource"
 )
 
-// Extend returns probes that cover everything that the wanted resources read. Hosts are probed before an
-// operation is planned, so a file of the operation's own has not been read yet and would seem absent.
-// Only hosts with such resources are probed again. probes is not changed.
+// Extend returns probes, the data read from each host, completed with everything that the wanted resources need. Hosts
+// are first read before the command is planned, so a file that only the command's own steps use has not been read and
+// would seem absent. Only hosts with such gaps are read again. The map passed in is not changed.
 func (s Source) Extend(ctx context.Context, probes map[string]facts.Snapshot, wanted resource.Set) (map[string]facts.Snapshot, error) {
 	unread := map[string][]facts.Scope{}
 	for i, r := range wanted.Resources {

@@ -17,7 +17,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/puppet"
 )
 
-// machineFinder locates and probes the machines that a run removes or replaces.
+// machineFinder locates the machines that a run removes or replaces, and probes them: it reads their state over SSH.
+// The inventory may no longer list such a machine, so its address can come from the cluster or from the history of
+// earlier runs. Machines that cannot be used are recorded in State.Unreachable, with the reason.
 type machineFinder struct{ *collector }
 
 // askMachines finds the machines that leave the cluster, and connects to those that the
@@ -53,11 +55,11 @@ func (c machineFinder) leaving(ctx context.Context, name string, known []cluster
 	}
 	machineID := c.MachineID(name)
 	switch {
-	case m.Listed:
+	case m.Listed: // in the inventory, so it was probed with the other hosts
 		return m
-	case m.Member != nil:
+	case m.Member != nil: // only the cluster knows it
 		m.Address = m.Member.Address
-	default:
+	default: // neither knows it; an interrupted removal may have recorded its address
 		m.Remains, m.Err = c.remains(ctx, name)
 		c.askRuns(ctx)
 		if was, begun := history.Unfinished(c.Runs.All, name); begun {
@@ -93,6 +95,8 @@ func (c machineFinder) replaced(ctx context.Context, h inventory.Host) Machine {
 		m.Remains, m.Err = c.remains(ctx, h.Name)
 	}
 	previous, problem := identity.Former(h, snap, node, m.Remains)
+	// There is no old machine to contact if the Node does not belong to a previous machine, if the new machine is not
+	// empty (problem), or if both have the same address. Previous masters are handled separately.
 	if !previous || problem != nil || !identity.NodeElsewhere(node, h.Address) || node.Master {
 		return m
 	}
@@ -110,7 +114,7 @@ func (c machineFinder) replaced(ctx context.Context, h inventory.Host) Machine {
 // PreviousName returns the connection name of a machine that is being replaced by one with the same name.
 func PreviousName(name string, address netip.Addr) string { return name + "@" + address.String() }
 
-// remains reports whether a deleted Node still has address blocks or pods, as after an interrupted removal.
+// remains reports whether a deleted Node still has Calico address blocks or pods, as after an interrupted removal.
 func (c machineFinder) remains(ctx context.Context, name string) (bool, error) {
 	blocks, err := c.API.Snapshot.Blocks(ctx)
 	if err != nil || len(blocks[name]) > 0 {
@@ -128,6 +132,7 @@ func (c machineFinder) remains(ctx context.Context, name string) (bool, error) {
 // SSH settings, and verifies that it is still that node's machine.
 func (c machineFinder) find(ctx context.Context, name string, h inventory.Host, node kube.NodeState) (facts.Snapshot, error) {
 	snap, err := c.probeAt(ctx, name, node.Address)
+	// Dead lets the command remove an unreachable machine without resetting it, so rule out a transient failure.
 	if err != nil && c.want.Dead {
 		c.Fleet.BeforeRetry(ctx, name)
 		snap, err = c.probeAt(ctx, name, node.Address)

@@ -70,8 +70,8 @@ func (p *prefetch) end() {
 	}
 }
 
-// prefetched waits for the prefetched states. It returns nil unless the first master turned out to hold the
-// CA of an existing cluster.
+// prefetched waits for the prefetched states. It returns nil unless the first master turned out to hold the CA of an
+// existing cluster, because only then is its API server known to be that of the cluster.
 func (c *collector) prefetched() map[plan.ID]plan.State {
 	if c.ahead == nil || c.Phase != identity.Existing || c.CAHolder != c.Cluster.KubeMasters[0].Name {
 		return nil

@@ -47,6 +47,8 @@ func (c *collector) probeAll(ctx context.Context) {
 	always := facts.Union(identity.Scope(), versions.Scope(), puppet.Scope())
 	var mu sync.Mutex
 	type prober func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
+	// probe connects to hosts and reads each with one, once its channel from known is closed. It records the result in
+	// c.Probes, or the error in c.Unreachable.
 	probe := func(hosts []inventory.Host, known func(name string) <-chan struct{}, one prober) {
 		unreachable := c.Fleet.ConnectAll(ctx, hosts, known, func(ctx context.Context, h fleet.Reader) error {
 			snap, err := one(ctx, h.Name(), scopeOf(byHost()[h.Name()], always))
@@ -89,8 +91,8 @@ func scopeOf(resources []resource.Resource, base facts.Scope) facts.Scope {
 	return facts.Union(append(scopes, base)...)
 }
 
-// isDoneWith reports whether a host's connection can be suspended after the probe. That applies to joined
-// worker nodes of a large cluster, which are contacted again only if they need a change.
+// isDoneWith reports whether a host's SSH connection can be closed after the probe, to save memory. That applies to
+// worker nodes of a large cluster that have already joined. The connection is reopened on demand.
 func (c *collector) isDoneWith(snap facts.Snapshot) bool {
 	_, joined := snap.Texts[membership.Path]
 	master := slices.ContainsFunc(c.Cluster.KubeMasters, func(m inventory.Host) bool { return m.Name == snap.Host })
@@ -105,8 +107,8 @@ func (c *collector) probe(ctx context.Context, name string, scope facts.Scope) (
 	return c.prober.Probe(ctx, c.Fleet.Reader(name), scope)
 }
 
-// doubted returns the unreachable hosts that are to be removed as dead. They get a second attempt, because
-// a transient failure would otherwise leave a running machine without a reset.
+// doubted returns the hosts that failed to answer and that the command would therefore remove as dead (Scope.Dead).
+// They get a second attempt, because a transient failure would otherwise leave a running machine without a reset.
 func (c *collector) doubted() []inventory.Host {
 	return slices.DeleteFunc(slices.Clone(c.want.Hosts), func(h inventory.Host) bool {
 		return !c.want.Dead || c.Unreachable[h.Name] == nil || !slices.Contains(c.want.Leaving, h.Name)
@@ -139,8 +141,9 @@ func (c *collector) firstMasterFirst(ctx context.Context) func(name string) <-ch
 	}
 }
 
-// probeFirstMaster probes the first master, which normally holds the CA, and obtains cluster credentials in
-// the same command. It then starts prefetching API objects under the context whole.
+// probeFirstMaster probes the first master, which normally holds the CA, and obtains cluster credentials in the same
+// command. It then starts prefetching API objects. ctx covers only this probe, so the prefetch runs under whole, the
+// context of the entire collection.
 func (c *collector) probeFirstMaster(ctx, whole context.Context, scope facts.Scope) (facts.Snapshot, error) {
 	defer close(c.probed)
 	request, err := trust.NewRequest(c.Now())

@@ -8,7 +8,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/fleet"
 )
 
-// ReadOnly returns a source that refuses all writes to the API and to etcd. The caller closes its fleet.
+// ReadOnly returns a Source, through which a cluster's state is read, that refuses all writes to the Kubernetes API and
+// to etcd. The caller must close Source.Fleet, the SSH connections to the hosts.
 func ReadOnly(c *inventory.Cluster, o fleet.Options) Source {
 	if o.Now == nil {
 		o.Now = time.Now

@@ -9,12 +9,14 @@ import (
 	"github.com/droverctl/drover/provision/internal/reset"
 )
 
+// This file collects what is needed to plan a reset, which uninstalls everything that drover put on a host.
+
 // Made describes what drover has installed on a host.
 type Made struct {
-	reset.Host // where to look for it
-	Traces     []reset.Trace
-	Kept       []string // directories with backups that stay
-	Err        error    // set if the host could not be examined
+	reset.Host               // the units and files to look for
+	Traces     []reset.Trace // what was found: units, files, mounts and so on
+	Kept       []string      // backup directories that the reset keeps
+	Err        error         // set if the host could not be examined
 }
 
 // lookForTraces finds what drover has installed on the reachable hosts that are to be reset.

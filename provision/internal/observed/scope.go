@@ -8,16 +8,16 @@ import (
 
 // Scope describes which hosts a command affects, and how.
 type Scope struct {
-	// Hosts are the hosts and BIG-IPs to connect to and probe.
+	// Hosts are the hosts and BIG-IPs to connect to and probe, that is, to read the state of.
 	Hosts []inventory.Host
 	// Targets are the hosts to reconcile with the inventory. They may be new to the cluster.
 	Targets map[string]bool
 	// Leaving are the machines that leave the cluster, whether the inventory lists them or not.
 	Leaving []string
-	// Replaced are the hosts whose machine is being replaced.
+	// Replaced are the hosts for which a new machine takes over the name of an old one.
 	Replaced []string
-	// Reset are the hosts to reset, regardless of their state and the cluster's. WithBackups also deletes their
-	// backups.
+	// Reset are the hosts from which everything that drover installed is removed, regardless of their state and the
+	// cluster's. WithBackups also deletes their etcd snapshots and audit logs.
 	Reset       []string
 	WithBackups bool
 	// Dead allows the removal of permanently unreachable machines. The connection is attempted twice.
@@ -26,13 +26,13 @@ type Scope struct {
 	WithoutRoom bool
 	// Upgrades means that hosts get the versions that the inventory sets. Without it each host keeps its own.
 	Upgrades bool
-	// Workloads says that pods are moved: they and their disruption budgets are read as well.
+	// Workloads means that the command evicts pods, so all pods and disruption budgets are read as well.
 	Workloads bool
 	// AnyState means that the command works whatever state the hosts and the cluster are in. What is wrong with
 	// them is a warning, and neither capacity nor the preflight is checked.
 	AnyState bool
-	// SkipUnreachable means that unreachable hosts are skipped for good: the report does not list them as work for
-	// the next run, and they are not the cause of a refusal.
+	// SkipUnreachable means that the command ignores unreachable hosts: they do not make it refuse to run, and its
+	// report does not list them as work for the next run.
 	SkipUnreachable bool
 }
 
@@ -93,7 +93,7 @@ func Some(c *inventory.Cluster, names ...string) Scope {
 	return s
 }
 
-// AllHosts are the hosts of an inventory, and the BIG-IPs that drover reads.
+// AllHosts returns the hosts of an inventory, and those of its BIG-IPs that drover manages over SSH.
 func AllHosts(c *inventory.Cluster) []inventory.Host {
 	hosts := c.Hosts()
 	for _, b := range c.BigIPs {

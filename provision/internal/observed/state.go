@@ -17,12 +17,14 @@ import (
 
 // State is the state of the hosts, the Kubernetes API and etcd, as read by one call of Collect.
 type State struct {
+	// Result says whether the cluster exists (Phase), and which master has its CAs (CAHolder).
 	identity.Result
 	UID string // the cluster's UID; empty for a new cluster
 	// Err is set if the hosts' cluster could not be identified, and KeysErr if its credentials could not be
 	// obtained. In both cases the API and etcd were not queried.
 	Err, KeysErr error
-	// KeysRead is the reason why private keys had to be read from a master, or nil.
+	// KeysRead is nil if a master signed drover's client certificate, as is usual. Otherwise it is the reason why the
+	// CAs' private keys had to be read from the master, for a warning.
 	KeysRead error
 
 	// Probes holds the state read from each host and BIG-IP, including machines being removed that the
@@ -70,7 +72,7 @@ type Etcd struct {
 	Err     error // set if the members could not be listed
 	Status  etcd.Status
 	Members []etcd.Member // confirmed by a quorum
-	// Disputed is set if no quorum has confirmed the member list.
+	// Disputed says why Members is unknown: no quorum confirmed the list, or it was not requested.
 	Disputed error
 }
 
@@ -86,9 +88,10 @@ type Machine struct {
 	// Host is the inventory entry. For an unlisted machine, the address comes from the cluster or the run
 	// history, and is invalid if it is unknown or now belongs to another host.
 	inventory.Host
-	Listed bool
-	Member *cluster.Member // nil: the cluster does not know it
-	// Remains means that its Node is deleted, but pods or address blocks are left.
+	Listed bool            // the inventory lists it
+	Member *cluster.Member // its Node or etcd member; nil if it has neither
+	// Remains means that its Node is deleted, but pods or Calico address blocks are left, as after an interrupted
+	// removal.
 	Remains bool
 	Err     error // set if Remains could not be determined
 }

@@ -10,8 +10,8 @@ import (
 type Package struct {
 	Name    string // the name on Debian
 	RPM     string // the name for dnf, if it differs
-	Command string
-	Why     string // what uses it
+	Command string // a program that the package provides
+	Why     string // why it is needed, for messages
 	Service string // a service that the package starts and that drover does not need
 	// Optional means that the package is only needed for troubleshooting.
 	Optional bool
@@ -29,7 +29,7 @@ func Of(c *inventory.Cluster) []Package {
 	case "iptables":
 		need = append(need, Package{Name: "iptables", Command: "iptables", Why: "kube-proxy writes its rules with it"})
 	}
-	if c.API.Endpoint == "" {
+	if c.API.Endpoint == "" { // without an external endpoint, each host balances over the API servers itself
 		need = append(need, Package{Name: "haproxy", Command: "haproxy", Service: "haproxy.service", Why: "it is the host's own way to the API servers"})
 	}
 	if c.Artifacts.FanOut {

@@ -189,6 +189,7 @@ func (a Authority) canIssue(l Leaf, now time.Time) error {
 	return nil
 }
 
+// sign creates the certificate of the key k from template. by is the key of the issuer, parent.
 func sign(template, parent *x509.Certificate, k, by Key) (*x509.Certificate, error) {
 	// RFC 5280 allows at most 20 octets. The number must not be predictable.
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 128))

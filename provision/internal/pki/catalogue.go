@@ -9,6 +9,8 @@ import (
 	"github.com/droverctl/drover/manifests"
 )
 
+// This file lists the CAs, certificates and keys of a cluster, with their subjects and their paths on the hosts.
+
 // Dir is the directory of certificates and keys on a host, the same as with kubeadm.
 const Dir = manifests.PKIDir
 
@@ -19,7 +21,7 @@ type File struct {
 	Owner string // user:group
 }
 
-// CIS 1.1.20 and 1.1.21 require mode 0600 for keys and at most 0644 for certificates.
+// The CIS Kubernetes Benchmark (1.1.20 and 1.1.21) requires mode 0600 for keys and at most 0644 for certificates.
 func certFile(name string) File { return File{path.Join(Dir, name+".crt"), 0o644, "root:root"} }
 func keyFile(name string) File  { return File{path.Join(Dir, name+".key"), 0o600, "root:root"} }
 
@@ -63,8 +65,8 @@ func EncryptionFile() File {
 	return File{manifests.EncryptionPath, 0o600, "root:root"}
 }
 
-// groupMasters bypasses all authorization, and cannot be revoked before the certificate expires
-// (CIS 5.1.7). Certificates on disk have groups that manifests.RBAC binds instead.
+// groupMasters bypasses all authorization, and cannot be revoked before the certificate expires (CIS 5.1.7).
+// Certificates on disk therefore use other groups, which get their rights from RBAC bindings.
 const groupMasters = "system:masters"
 
 // Certificate is a leaf certificate on a host.
@@ -121,8 +123,8 @@ const (
 // servers.
 func KubeletClientLeaf(h Host) Leaf { return client(nodeUser+h.Name, nodeGroup) }
 
-// KubeletServerLeaf returns the serving certificate of a kubelet. It has all names that the kubelet
-// would request, because it would otherwise request another one at once.
+// KubeletServerLeaf returns the serving certificate of a kubelet. It has all names that the kubelet would request,
+// because the kubelet would otherwise request a new certificate at once.
 func KubeletServerLeaf(h Host) Leaf {
 	return Leaf{
 		CommonName: nodeUser + h.Name, Organizations: []string{nodeGroup},

@@ -118,8 +118,9 @@ func subject(cn string, orgs []string) string {
 	return strings.Join(parts, ", ")
 }
 
-// State returns the properties that a plan compares. It omits those that differ between equivalent
-// certificates, such as the serial number.
+// State returns the properties of an existing certificate that drover compares with those from Wanted or WantedCA; a
+// difference becomes a change in the plan. It omits properties that differ between equivalent certificates, such as the
+// serial number.
 func State(d Description, now time.Time) plan.State {
 	s := plan.State{
 		"subject": d.Subject,
@@ -163,6 +164,8 @@ func WantedCA(ca Description) plan.State {
 	return plan.State{"subject": ca.Subject, "key": ca.KeyType, "expires": "ok", "ca": "true", "key id": ca.KeyID}
 }
 
+// expires returns "ok", or why the validity period calls for a new certificate. Any other value than "ok" differs from
+// the wanted state, and so triggers the renewal of a leaf certificate.
 func expires(d Description, now time.Time) string {
 	switch {
 	case now.Before(d.NotBefore):

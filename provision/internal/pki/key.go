@@ -11,6 +11,7 @@ import (
 	"io"
 )
 
+// hidden is printed in place of a private key.
 const hidden = "(private key)"
 
 // Key is an ECDSA P-256 private key. Printing or encoding it gives a placeholder. The key is behind

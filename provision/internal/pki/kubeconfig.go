@@ -53,6 +53,7 @@ func (k Kubeconfig) File() ([]byte, error) {
 	})
 }
 
+// put sets a kubeconfig field to the path file, or else its "-data" variant to data.
 func put(m map[string]any, field, file string, data []byte) {
 	switch {
 	case file != "":

@@ -29,7 +29,7 @@ func Lifetime(ca Description, now time.Time) diag.Problems {
 		p.Summary = fmt.Sprintf("the CA %s expired on %s", ca.CommonName, date(ca.NotAfter))
 		p.Detail = "Certificates that it signed are no longer accepted."
 		p.Fix = "check the clocks of this machine and of the masters; if they are correct, replace this CA by hand: drover has no command for that yet"
-	case left < FailCABefore:
+	case left < FailCABefore: // an error, the default severity
 	case left < WarnCABefore:
 		p.Severity = diag.Warning
 	default:

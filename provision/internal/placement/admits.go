@@ -10,6 +10,9 @@ import (
 	"k8s.io/klog/v2"
 )
 
+// This file decides which nodes a workload may run on in the scheduling simulation, using the matching code of
+// Kubernetes.
+
 // Admits reports whether a node's labels and taints accept a workload's pods, regardless of free
 // resources.
 func (w *Workload) Admits(n *Node) bool {
@@ -28,7 +31,8 @@ func (w *Workload) selector() func(*corev1.Node) bool {
 	}
 }
 
-// selectsByName reports whether the workload's selector depends on the names of nodes.
+// selectsByName reports whether the workload's selector depends on the names of nodes. Such a selector must be
+// evaluated for each node, rather than once for all nodes whose other labels are equal.
 func (w *Workload) selectsByName() bool {
 	if _, ok := w.NodeSelector[LabelHost]; ok {
 		return true

@@ -14,18 +14,18 @@ type fleet struct {
 	nodes   []Node
 	objects []*corev1.Node // by node: what selectors are matched against
 	index   map[string]int32
-	kind    []int32            // by node: index into kinds
-	kinds   []int32            // by kind: the index of a representative node
-	domains map[string][]int32 // nodes by failure domain
-	topos   map[string]*topology
+	kind    []int32              // by node: index into kinds
+	kinds   []int32              // by kind: the index of a representative node
+	domains map[string][]int32   // nodes by failure domain
+	topos   map[string]*topology // by label key; filled on demand
 }
 
 // topology groups the nodes by their value of one label. The distinct values are numbered from 0.
 type topology struct {
 	value   []int32 // by node; -1 if it lacks the label
-	values  int
-	key     string
-	perHost bool // for the host name label, the scheduler counts the node's own pods
+	values  int     // number of distinct values
+	key     string  // the label
+	perHost bool    // for the host name label, the scheduler counts the node's own pods
 }
 
 func newFleet(nodes []Node) *fleet {
@@ -111,19 +111,19 @@ func (f *fleet) topology(key string) *topology {
 // work is a workload with its selectors, tolerations and spread rules evaluated against the fleet.
 type work struct {
 	*Workload
-	admits     []bool // by kind of node: its labels match and its taints are tolerated
-	selects    []bool // by kind of node: its labels match
-	avoids     []int32
-	hasAvoided bool   // some kind has PreferNoSchedule taints that are not tolerated
-	byName     []bool // by node: the selector matches; only set if it uses node names, and selects is then all true
-	hard       []rule
-	soft       []rule
-	ownRules   bool
+	admits     []bool  // by kind of node: its labels match and its taints are tolerated
+	selects    []bool  // by kind of node: its labels match
+	avoids     []int32 // by kind of node: how many of its PreferNoSchedule taints are not tolerated
+	hasAvoided bool    // some kind has PreferNoSchedule taints that are not tolerated
+	byName     []bool  // by node: the selector matches; only set if it uses node names, and selects is then all true
+	hard       []rule  // topology spread constraints with DoNotSchedule
+	soft       []rule  // those with ScheduleAnyway, or else the scheduler's defaults
+	ownRules   bool    // the workload has constraints of its own, so the defaults do not apply
 	// scored are the requests used for scoring nodes, with the scheduler's defaults in place of zero values.
 	scored Resources
 }
 
-// rule is a Spread, or a default rule of the scheduler.
+// rule is a topology spread constraint: one of the workload's, or a default of the scheduler.
 type rule struct {
 	*topology
 	maxSkew, minDomains int
@@ -160,6 +160,7 @@ func (f *fleet) work(w *Workload) *work {
 	return out
 }
 
+// rules sets w.hard and w.soft.
 func (f *fleet) rules(w *work) {
 	if len(w.Spread) == 0 { // the default rules of the scheduler for the pods of a controller
 		w.soft = []rule{{topology: f.topology(LabelHost), maxSkew: 3}, {topology: f.topology(LabelDomain), maxSkew: 5}}

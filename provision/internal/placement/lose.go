@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// This file simulates the failure of nodes or whole failure domains, starting from a Placement. A "run" is one
+// simulation, with the pods submitted in one order. A "budget" limits how many nodes the runs may score in total.
+
 // Loss is the simulated placement after all nodes of some failure domains have failed.
 type Loss struct {
 	Domains []string `json:"domains"`
@@ -35,7 +38,7 @@ func (p *Placement) Remove(names ...string) (Result, error) {
 	return p.result(runs, p.lossy).located(runs[0]), nil
 }
 
-// Lose is like Remove for all nodes of the given failure domains, but leaves Outcome.On unset.
+// Lose is like Remove for all nodes of the given failure domains, but does not list the pods by node (Outcome.On).
 func (p *Placement) Lose(domains ...string) (Result, error) {
 	for _, d := range domains {
 		if p.fleet.domains[d] == nil {
@@ -63,9 +66,9 @@ func (p *Placement) loseEach(sets [][]string) []Loss {
 	return losses
 }
 
-// WorstLoss returns the worst loss of k failure domains.
+// WorstLoss returns the loss of k failure domains after which the fewest pods fit.
 func (p *Placement) WorstLoss(k int) Loss {
-	const many = 256
+	const many = 256 // with more combinations than this, only likely ones are simulated
 	domains := p.Domains()
 	k = min(k, len(domains))
 	sets, all := [][]string{nil}, true
@@ -174,6 +177,7 @@ func compareLeft(a, b Result) int {
 	return cmp.Or(cmp.Compare(a.Placed, b.Placed), cmp.Compare(a.scarcest(), b.scarcest()))
 }
 
+// scarcest returns the lowest free share among CPU, memory and pod slots.
 func (r Result) scarcest() float64 {
 	return min(part(r.Free.CPU, r.Allocatable.CPU), part(r.Free.Memory, r.Allocatable.Memory), part(r.Free.Pods, r.Allocatable.Pods))
 }
@@ -191,7 +195,7 @@ func (p *Placement) lose(domains []string, budget int) Result {
 	return p.result(p.without(gone, budget), p.lossy)
 }
 
-// without removes nodes and places their pods again.
+// without removes the nodes marked in gone, by index, and places their pods again. It returns the worst runs.
 func (p *Placement) without(gone []bool, budget int) []*run {
 	runs, _ := search(p.situations(gone, budget), p.wanted, budget)
 	return runs
@@ -220,7 +224,7 @@ func (p *Placement) situations(gone []bool, budget int) (from []situation) {
 	return from
 }
 
-// found returns all runs that were kept, without duplicates.
+// found returns the runs that Place kept, without duplicates: the worst ones, and those of the standard orders.
 func (p *Placement) found() []*run {
 	all := slices.Clip(p.runs)
 	for _, r := range p.plain {

@@ -8,9 +8,9 @@ type Margin int
 // placement and that of the rescheduled pods. It is largest if pods are large relative to the nodes.
 const (
 	none            Margin = 0 // every order has the same result
-	Whole           Margin = 1
-	AfterLoss       Margin = 2
-	AfterLossCoarse Margin = 3 // a pod may request more than an eighth of a node
+	Whole           Margin = 1 // no node is lost
+	AfterLoss       Margin = 2 // nodes are lost
+	AfterLossCoarse Margin = 3 // nodes are lost, and a pod requests more than an eighth of a node
 )
 
 // Of returns the margin for a number of pods, rounded up.

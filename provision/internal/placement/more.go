@@ -2,14 +2,17 @@ package placement
 
 import "math"
 
-// more returns how many more pods of a workload fit, at most enough.
+// This file computes how many more pods of a workload fit into a simulated cluster. A "hard rule" is a topology spread
+// constraint with DoNotSchedule, and a "domain" is the set of nodes with one value of its topology key.
+
+// more returns how many more pods of workload i fit. It stops counting at enough.
 func (s *state) more(i, enough int) int {
 	w := s.works[i]
 	switch len(w.hard) {
 	case 0:
 		return s.roomFor(w, enough)
 	case 1:
-		s.open(i)
+		s.open(i) // counts the workload's pods per domain, in s.hard
 		defer clearSlots(s, i)
 		return min(enough, s.spreadOver(w, s.hard[0]))
 	}
@@ -33,9 +36,8 @@ func (u *usage) roomFor(w *work, enough int) (sum int) {
 	return sum
 }
 
-// spreadOver returns how many more pods fit under a hard rule. Placement ends when the domain with
-// the fewest pods is full. This is the domain that has the fewest pods when all are full, and no
-// other domain may exceed it by more than the skew.
+// spreadOver returns how many more pods fit under one hard rule, whose pods per domain are counted in c. The domain
+// that can hold the fewest pods in total sets the limit: no other domain may exceed that number by more than maxSkew.
 func (u *usage) spreadOver(w *work, c *counter) (sum int) {
 	room := make([]int64, c.values)
 	for _, n := range u.order {
@@ -45,11 +47,11 @@ func (u *usage) spreadOver(w *work, c *counter) (sum int) {
 	}
 	least := int64(math.MaxInt64)
 	for v, counts := range c.counts {
-		if counts {
+		if counts { // the domain is eligible for the rule
 			least = min(least, int64(c.pods[v])+room[v])
 		}
 	}
-	if c.domain < c.minDomains {
+	if c.domain < c.minDomains { // too few eligible domains: the scheduler takes the minimum to be 0
 		least = 0
 	}
 	for v, r := range room {

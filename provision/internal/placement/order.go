@@ -9,9 +9,9 @@ import (
 // order describes a sequence in which pods are submitted to the simulated scheduler. The sequence affects how
 // many pods fit, so the search tries many.
 type order struct {
-	works []int
+	works []int // indexes of the workloads, in the order of submission
 	style style
-	parts int    // number of parts per workload, if the style has parts
+	parts int    // inShares: batches per workload; inTurn: simulation steps per batch
 	seed  uint64 // seed for the choice among equal nodes
 }
 
@@ -32,7 +32,7 @@ type turn struct{ work, pods int }
 func (o order) turns(pods []int, atOnce int) []turn {
 	type piece struct {
 		turn
-		at float64
+		at float64 // sort key: batches with a lower value are submitted earlier
 	}
 	var pieces []piece
 	for _, i := range o.works {
@@ -68,8 +68,9 @@ func (o order) turns(pods []int, atOnce int) []turn {
 // evenly is the number of batches per workload at which the workloads count as evenly interleaved.
 const evenly = 16
 
-// standardOrders returns the orders that a search starts with, most important first: largest pods first,
-// smallest pods first, interleaved, as given, memory-heavy pods first, and CPU-heavy pods first.
+// standardOrders returns the orders that a search starts with, most important first: largest pods first, smallest pods
+// first, interleaved, as given, memory-heavy pods first, and CPU-heavy pods first. whole is the total of the nodes'
+// resources, against which a pod's size is measured.
 func standardOrders(works []*work, whole Resources) []order {
 	share := func(w *work) float64 {
 		return max(part(w.Requests.CPU, whole.CPU), part(w.Requests.Memory, whole.Memory))
@@ -96,6 +97,7 @@ func standardOrders(works []*work, whole Resources) []order {
 	return []order{back(by(share)), by(share), {given, inShares, evenly, 0}, {works: given}, by(lean), back(by(lean))}
 }
 
+// part returns of as a fraction of whole, or 0 if whole is 0.
 func part(of, whole int64) float64 {
 	if whole == 0 {
 		return 0
@@ -103,7 +105,8 @@ func part(of, whole int64) float64 {
 	return float64(of) / float64(whole)
 }
 
-// near returns a variation of an order. It is usually similar, and sometimes very different.
+// near returns a random variation of an order, for the search to try next. It shuffles the workloads, changes the
+// style, swaps two workloads, moves one, or changes only the seed.
 func (o order) near(r *rand.Rand) order {
 	next := order{slices.Clone(o.works), o.style, o.parts, r.Uint64()}
 	is := next.works

@@ -5,15 +5,15 @@ import "slices"
 // Placement holds the results of simulating the scheduling of workloads on nodes. Each simulation, or "run",
 // submits the pods in one particular order. The methods report the worst case among the runs.
 type Placement struct {
-	fleet  *fleet
-	works  []*work
-	wanted int    // replicas
-	ran    int    // replicas that were running before
-	runs   []*run // the worst runs found, the worst first
-	plain  []*run // the runs of the standard orders
-	exact  bool   // every order and every choice of the scheduler has the same result
-	alone  bool   // like exact, but only while no node is lost: at most one workload has pods to place
-	lossy  Margin // the safety margin that applies after the loss of nodes
+	fleet  *fleet  // the nodes
+	works  []*work // the workloads, in the given order
+	wanted int     // replicas of all workloads, without DaemonSets
+	ran    int     // replicas that were running before
+	runs   []*run  // the worst runs found, the worst first
+	plain  []*run  // the runs of the fixed orders that every search starts with
+	exact  bool    // every order and every choice of the scheduler has the same result
+	alone  bool    // like exact, but only while no node is lost: at most one workload has pods to place
+	lossy  Margin  // the safety margin that applies after the loss of nodes
 }
 
 // Place places workloads on nodes: first DaemonSets, then the running pods on their nodes, then the
@@ -30,6 +30,7 @@ func Place(nodes []Node, workloads []Workload) *Placement {
 			rules += len(w.hard)
 		}
 	}
+	// With at most one workload and one hard topology spread constraint, the order makes no difference.
 	p.exact = replicated < 2 && rules < 2
 	s := newState(p.fleet, p.works)
 	p.lossy = s.afterLoss()
@@ -77,7 +78,7 @@ func (s situation) settled() (n int) {
 	return n
 }
 
-// Result returns the result for all nodes.
+// Result returns how many pods fit while no node is lost.
 func (p *Placement) Result() Result {
 	r := p.result(p.runs, Whole)
 	if p.alone {
@@ -87,6 +88,7 @@ func (p *Placement) Result() Result {
 	return r.located(p.runs[0])
 }
 
+// result summarizes runs, which are sorted worst first, with the safety margin m.
 func (p *Placement) result(runs []*run, m Margin) Result {
 	worst := runs[0]
 	r := Result{Wanted: p.wanted, Placed: p.claim(runs, m), Exact: p.exact}
@@ -179,4 +181,5 @@ func (p *Placement) More() []int {
 	return out
 }
 
+// unlimited is a limit on the number of pods that is never reached.
 const unlimited = 1 << 40

@@ -1,5 +1,9 @@
 package placement
 
+// This file is the scheduling loop of the simulation. As in kube-scheduler, it filters the nodes (find), scores them,
+// and picks the best (take). i is the index of a workload, n that of a node, and s.order lists the nodes in the order
+// in which the scheduler scans them.
+
 // compared returns how many feasible nodes kube-scheduler scores for a pod in a cluster of this size. In a
 // small cluster it scores all nodes. In a large one it scores a sample, which rotates from pod to pod.
 func compared(nodes int) int {
@@ -7,6 +11,7 @@ func compared(nodes int) int {
 	if nodes < few {
 		return nodes
 	}
+	// The scheduler's default: 50 % of the nodes, one point less for every 125 nodes, but at least 5 %.
 	return max(few, nodes*max(5, 50-nodes/125)/100)
 }
 
@@ -68,6 +73,7 @@ func (s *state) find(i int) bool {
 	return len(s.found) > 0
 }
 
+// allowed reports whether the workload's DoNotSchedule spread constraints allow one more pod on node n.
 func (s *state) allowed(n int32) bool {
 	for _, c := range s.hard {
 		if !c.allows(n) {
@@ -85,6 +91,7 @@ func (s *state) take(i, pods int) (taken int) {
 		s.tally[score]++
 		most, least = max(most, score), min(least, score)
 	}
+	// Count down from the best score to the cutoff (bar) at which there are enough nodes for the pods.
 	bar, above := most, 0
 	for ; bar > least && above+int(s.tally[bar]) < pods; bar-- {
 		above += int(s.tally[bar])
@@ -108,6 +115,7 @@ func (s *state) take(i, pods int) (taken int) {
 	return taken
 }
 
+// place puts one pod on node n and counts it for the spread constraints.
 func (s *state) place(i int, n int32) {
 	s.put(i, n, 1)
 	for _, c := range s.hard {
@@ -118,7 +126,7 @@ func (s *state) place(i int, n int32) {
 	}
 }
 
-// nextRandom returns the next number of a fixed pseudo-random sequence.
+// nextRandom returns the next number of a fixed pseudo-random sequence (xorshift), so that results are reproducible.
 func (s *state) nextRandom() uint64 {
 	s.random ^= s.random << 13
 	s.random ^= s.random >> 7

@@ -2,6 +2,9 @@ package placement
 
 import "math"
 
+// This file reimplements the scoring plugins of kube-scheduler for the simulation. s.found holds the nodes that passed
+// the filters, and s.soft the ScheduleAnyway spread constraints of the workload with index i.
+
 // The scheduler's weights for PreferNoSchedule taints and for topology spread. The scores for free
 // resources and for their balance have the weight 1. Each score is between 0 and 100.
 const (

@@ -17,7 +17,7 @@ const (
 	minTries    = 3
 	maxWorst    = 4  // number of worst runs to return
 	repeated    = 12 // number of worst runs that are repeated with other random choices
-	repetitions = 10
+	repetitions = 10 // how often each of those is repeated
 )
 
 // situation is the starting point of a simulation: a state, and the number of pods to submit per workload.
@@ -34,7 +34,7 @@ type run struct {
 	order  order
 	others []*state // other results of the same order
 	placed int      // replicas, without pods of DaemonSets
-	slack  int      // if all pods fit: how many more of any one workload would fit, capped at the largest Margin
+	slack  int      // if all pods fit: how many more of any one workload would, up to the largest safety margin
 }
 
 // worse sorts runs by the number of placed pods, then by slack.
@@ -61,6 +61,7 @@ func search(from []situation, wanted, budget int) (worst, plain []*run) {
 	}
 	slices.SortStableFunc(runs, worse)
 	dice := rand.New(rand.NewPCG(1, 2)) // fixed seed, for reproducible results
+	// Spend the remaining budget on variations of the worst order so far, and on repeating the worst runs.
 	if left := affordable - len(tries); !single && left > 0 {
 		doubted := min(repeated, left/4/repetitions) // the repetitions take at most a quarter of the budget
 		for range min(maxTries, left-doubted*repetitions) {
@@ -131,6 +132,7 @@ func (s situation) cost() (sum int) {
 	return sum
 }
 
+// submit simulates one order on a copy of the situation. wanted is the total number of replicas.
 func (s situation) submit(o order, wanted int) *run {
 	r := &run{state: s.clone(), from: s, order: o}
 	r.random ^= o.seed

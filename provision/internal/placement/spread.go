@@ -12,7 +12,7 @@ type counter struct {
 	counts []bool
 	domain int
 	least  int32
-	atMost int // number of domains with that number of pods
+	atMost int // number of eligible domains that have exactly least pods
 	// For a soft rule: step numbers the calls of weigh, and seen holds, per domain, the last step in which it
 	// had a candidate node.
 	seen   []int32
@@ -20,6 +20,8 @@ type counter struct {
 	weight float64
 }
 
+// counter returns a counter for rule r that starts with the pods of workload i that are already placed. r.value maps
+// each node to its domain, or to -1 if the node lacks the topology key.
 func (s *state) counter(i int, r rule, hard bool) *counter {
 	if r.perHost && !hard { // the pods per node are known already
 		return &counter{rule: r}
@@ -59,6 +61,7 @@ func (w *work) everyRule(n int32) bool {
 	return true
 }
 
+// findLeast recomputes least and atMost.
 func (c *counter) findLeast() {
 	c.least, c.atMost = math.MaxInt32, 0
 	for v, counts := range c.counts {
@@ -85,6 +88,7 @@ func (c *counter) allows(n int32) bool {
 	return int(c.pods[v])+1-int(least) <= c.maxSkew
 }
 
+// add counts one more pod on node n. The minimum is recomputed only when the last domain that had it grows.
 func (c *counter) add(n int32) {
 	v := c.value[n]
 	if v < 0 || c.pods == nil {

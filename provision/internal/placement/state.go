@@ -8,8 +8,8 @@ import (
 // load holds the summed requests of the pods on a node, and the node's capacity.
 type load struct {
 	cpu, memory, pods         int64
-	scoredCPU, scoredMemory   int64
-	maxCPU, maxMemory, maxPod int64 // its allocatable resources
+	scoredCPU, scoredMemory   int64 // like cpu and memory, but with the scheduler's defaults for zero requests
+	maxCPU, maxMemory, maxPod int64 // the node's allocatable resources
 }
 
 // fits returns how many more pods with these requests fit.
@@ -71,31 +71,32 @@ type job struct {
 type state struct {
 	usage
 	works  []*work
-	jobs   []job // by index in works
-	start  int   // the position in order at which the next scan for nodes starts
-	random uint64
+	jobs   []job  // by index in works
+	start  int    // the position in order at which the next scan for nodes starts
+	random uint64 // state of the generator that breaks ties between nodes
 	scratch
 }
 
 // usage is the resources in use on the nodes, regardless of which pods use them.
 type usage struct {
 	*fleet
-	loads    []load
+	loads    []load                 // by node
 	extended map[nodeResource]int64 // requested amounts of extended resources
 	order    []int32                // the nodes in the scheduler's order
 }
 
 // scratch is temporary data about the workload that is being placed.
 type scratch struct {
-	slot    []int32    // by node: 1 + its index in the job's nodes, or 0
-	hard    []*counter // by index in the workload's rules
-	soft    []*counter
-	found   []int32
-	scores  []int32
-	spreads []int64
-	tally   [scoreMax + 1]int32
+	slot    []int32             // by node: 1 + its index in the job's nodes, or 0
+	hard    []*counter          // pod counts for each DoNotSchedule spread constraint
+	soft    []*counter          // the same for ScheduleAnyway
+	found   []int32             // the feasible nodes for the next pod
+	scores  []int32             // by index in found: the total score
+	spreads []int64             // by index in found: the topology spread penalty
+	tally   [scoreMax + 1]int32 // by score: the number of nodes that have it
 }
 
+// newState returns a state in which only the pods that are already running are placed.
 func newState(f *fleet, works []*work) *state {
 	s := &state{usage: usage{fleet: f, loads: make([]load, len(f.nodes))}, works: works, jobs: make([]job, len(works)), random: 88172645463325252}
 	for i := range f.nodes {
@@ -150,6 +151,7 @@ func (s *state) on(i int, n int32) int32 {
 	return 0
 }
 
+// clearSlots ends the work on workload i: it zeroes slot for the next workload.
 func clearSlots(s *state, i int) {
 	for _, n := range s.jobs[i].nodes {
 		s.slot[n] = 0

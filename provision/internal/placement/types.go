@@ -100,7 +100,7 @@ func (n *Node) taints() []Taint {
 
 // Spread is a topology spread constraint.
 type Spread struct {
-	Over        string // a label: LabelHost, LabelDomain or another one
+	Over        string // the topology key: LabelHost, LabelDomain or another label
 	MaxSkew     int    // 0 means 1
 	Hard        bool   // whenUnsatisfiable: DoNotSchedule; otherwise ScheduleAnyway
 	MinDomains  int
@@ -111,8 +111,8 @@ type Spread struct {
 type Workload struct {
 	Name     string
 	Replicas int // ignored for a DaemonSet
-	// Requests are the requests of one pod: of its containers, or of its init containers if they
-	// are higher, plus its overhead. Pods is ignored: it is 1.
+	// Requests are the requests of one pod: of its containers, or of its init containers if they are higher, plus its
+	// overhead. Requests.Pods is ignored, because a pod always counts as one.
 	Requests     Resources
 	Extended     map[string]int64 // its other requests by name; all are positive
 	NodeSelector map[string]string

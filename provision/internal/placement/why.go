@@ -6,12 +6,16 @@ import (
 	"strings"
 )
 
+// This file explains why the scheduling simulation could not place a pod.
+
 // why returns the reason why no further pod of workload i fits, as a category and as a message for the user.
 func (s *state) why(i int) (Shortage, string) {
 	w := s.works[i]
+	// Count the nodes whose labels and taints accept the pod (may), those of them with enough resources (roomy), and
+	// those that lack only an extended resource such as a GPU.
 	var may, roomy, lackExtended int
-	var most Resources // the largest free amounts on nodes below their maximum number of pods
-	var cpuAt, memoryAt int32
+	var most Resources        // the largest free amounts on nodes below their maximum number of pods
+	var cpuAt, memoryAt int32 // the nodes with those amounts
 	s.open(i)
 	defer clearSlots(s, i)
 	for _, n := range s.order {
@@ -23,7 +27,7 @@ func (s *state) why(i int) (Shortage, string) {
 		if l.pods >= l.maxPod {
 			continue
 		}
-		most.Pods++
+		most.Pods++ // counts nodes here, not pods
 		if left := l.maxCPU - l.cpu; left > most.CPU || most.Pods == 1 {
 			most.CPU, cpuAt = left, n
 		}
@@ -80,7 +84,8 @@ func (u *usage) whyNowhere(w *work) string {
 	return fmt.Sprintf("it tolerates the taints of none of the %s that have its labels", nodes(selected))
 }
 
-// whySpread names the rule that prevents another pod.
+// whySpread names a DoNotSchedule spread constraint and its domain with the fewest pods, which limits all other
+// domains.
 func (s *state) whySpread() string {
 	for at, c := range s.hard {
 		for v, counts := range c.counts {

@@ -7,8 +7,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// caExpiry reports CAs that are about to expire. They are not renewed automatically, and all certificates that they signed become
-// invalid with them.
+// caExpiry is the preflight check for cluster CAs that have expired or soon will. CAs are not renewed automatically,
+// and all certificates that they signed become invalid with them. Each problem points to the inventory entry of the
+// host that stores the CA.
 func caExpiry(r checkInput) diag.Problems {
 	var all diag.Problems
 	for _, h := range r.Cluster.Hosts() {

@@ -10,16 +10,16 @@ import (
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
-// Inputs holds the data that the checks evaluate.
+// Inputs holds the data that the preflight checks evaluate, to decide whether hosts can run a cluster.
 type Inputs struct {
 	Cluster *inventory.Cluster
-	// Facts holds the facts of the hosts to check.
+	// Facts holds what was read from each host to check, by host name.
 	Facts map[string]survey.Facts
-	// Others identifies the hosts that are not checked, so that duplicates of them are found.
+	// Others identifies the inventory's remaining hosts, to detect a checked host that shares a name or ID with one.
 	Others map[string]Identity
 	// Reach holds the results of the connectivity tests.
 	Reach Reach
-	// Puppet holds the conflicts of each checked host that has a Puppet agent.
+	// Puppet holds, for each checked host with a Puppet agent, what both Puppet and drover would manage.
 	Puppet map[string]Puppet
 	// Authorities holds the cluster's CAs, by the host that stores them.
 	Authorities map[string][]pki.Description
@@ -128,7 +128,8 @@ func runChecks(in Inputs, selected func(id string) bool) diag.Problems {
 	return all
 }
 
-// annotate adds the position in the inventory and any waiver to a problem.
+// annotate adds the position in the inventory to a problem, and the waiver if there is one. A waiver is an inventory
+// entry with which the operator accepts a failed check.
 func (r checkInput) annotate(p diag.Problem) diag.Problem {
 	if w, ok := r.Cluster.Preflight.Waiver(p.Code, p.Host); ok {
 		p.Waived, p.At = w.Reason, w.Where.At("name").Ptr()

@@ -59,6 +59,7 @@ func ports(c *inventory.Cluster, s subject) []port {
 	return all
 }
 
+// portTaken reports ports that a component needs but other software listens on.
 func portTaken(c *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	reported := map[netip.AddrPort]bool{}
@@ -99,10 +100,12 @@ func isTemporary(l survey.Listener) bool {
 	return strings.HasPrefix(l.Unit, listener.UnitPrefix) || strings.HasPrefix(l.Unit, fanout.UnitPrefix)
 }
 
+// ours reports whether drover installed or started the named systemd unit.
 func (s subject) ours(unit string) bool {
 	return unit != "" && slices.ContainsFunc(s.facts.Units, func(u survey.Unit) bool { return u.Name == unit && u.Ours })
 }
 
+// stoppable names the unit to stop in order to free a listener's port, for a message.
 func stoppable(l survey.Listener) string {
 	if l.Unit == "" {
 		return "its unit"
@@ -126,7 +129,8 @@ func Units() []string {
 	return slices.Concat(kubelets, runtimes, etcds, controlPlanes, []string{manifests.HAProxyUnit})
 }
 
-// foreign reports those of the named units that are running or enabled and that drover did not install.
+// foreign reports those of the named units that are running or enabled and that drover did not install. what describes
+// such a unit in the message, and fix is a format string that takes the unit's name.
 func foreign(s subject, names []string, what, fix string) diag.Problems {
 	var all diag.Problems
 	for _, u := range s.facts.Units {
@@ -149,7 +153,8 @@ func foreign(s subject, names []string, what, fix string) diag.Problems {
 
 const foreignUnitFix = "is it the machine you mean? If what runs there can go, take it out of its cluster, and `systemctl disable --now %s`"
 
-// foreignCluster reports a host that belongs to another drover cluster. apply refuses such a host even with a waiver.
+// foreignCluster reports a host that belongs to another drover cluster. `drover apply` refuses such a host even if the
+// inventory waives this check.
 func foreignCluster(c *inventory.Cluster, s subject) diag.Problems {
 	of := s.facts.Drover.Cluster
 	if of == "" || of == c.Name {
@@ -178,6 +183,7 @@ func foreignEtcd(_ *inventory.Cluster, s subject) diag.Problems {
 	return foreign(s, etcds, "an etcd", foreignUnitFix)
 }
 
+// foreignEtcdData reports etcd data on a master that has not joined and on which drover has not installed etcd.
 func foreignEtcdData(_ *inventory.Cluster, s subject) diag.Problems {
 	if s.Role != inventory.RoleMaster || !s.facts.Leftovers.EtcdData || s.facts.Drover.Etcd || s.member() {
 		return nil
@@ -199,6 +205,7 @@ func foreignKubernetes(_ *inventory.Cluster, s subject) diag.Problems {
 			files = append(files, name)
 		}
 	}
+	// Once drover has written anything to the host (Began), the files may be its own.
 	if len(files) == 0 || s.facts.Drover.Began || s.member() {
 		return all
 	}
@@ -213,6 +220,8 @@ func foreignKubernetes(_ *inventory.Cluster, s subject) diag.Problems {
 // calicoCNIConfig is Calico's CNI configuration file. containerd uses the first file in lexical order.
 const calicoCNIConfig = "10-calico.conflist"
 
+// foreignCNI reports CNI configuration files from other software. A file that sorts before Calico's takes precedence,
+// so it is an error. So is a file with Calico's name on a host that drover has not written to yet.
 func foreignCNI(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	for _, name := range s.facts.Leftovers.CNI {

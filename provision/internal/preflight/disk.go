@@ -75,6 +75,8 @@ func (s subject) volumes() []volume {
 	return all
 }
 
+// diskFree reports file systems with too little free space. A host that has already joined (a member) only fails the
+// check if a file system is full.
 func diskFree(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	for _, v := range s.volumes() {
@@ -98,6 +100,8 @@ func diskFree(_ *inventory.Cluster, s subject) diag.Problems {
 	return all
 }
 
+// inodesFree reports file systems with too few free inodes. On a host that has already joined, that is only a warning.
+// inodesWarn applies only to the file system that holds the images.
 func inodesFree(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	for _, v := range s.volumes() {

@@ -9,8 +9,10 @@ import (
 
 // This file checks values that must be unique to a host.
 
-// duplicates reports hosts that share a value. The problem is reported for the later host, or for the earlier one if only that is
-// being checked. Empty values are ignored.
+// duplicates reports hosts that share a value. value returns it for a host that is being checked, and other for the
+// inventory's remaining hosts. Empty values are ignored. problem builds the report; first is the name of the other
+// host. The problem goes to the host that comes later in the inventory, or to the earlier one if only that is being
+// checked.
 func (r checkInput) duplicates(
 	value func(s subject) string, other func(Identity) string, problem func(s subject, value, first string) diag.Problem,
 ) diag.Problems {

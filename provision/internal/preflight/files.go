@@ -15,9 +15,9 @@ import (
 
 // setting is a flag or configuration field whose value is a file path.
 type setting struct {
-	name, file, component string
-	at                    inventory.Where
-	attr                  string // the inventory attribute that contains the setting
+	name, file, component string          // the setting, its value, and the component that reads the file
+	at                    inventory.Where // position of the component's block in the inventory
+	attr                  string          // the inventory attribute that contains the setting
 }
 
 // isInputFile reports, by its name, whether a setting refers to an input file. Components create their own logs, lock files and
@@ -71,7 +71,8 @@ func files(c *inventory.Cluster, h inventory.Host) []setting {
 	return all
 }
 
-// Files returns the paths that the inventory's settings require on any host.
+// Files returns the paths that the inventory's settings require on any host. The caller tests on the hosts whether they
+// exist.
 func Files(c *inventory.Cluster) []string {
 	var all []string
 	for _, h := range c.Hosts() {
@@ -83,6 +84,7 @@ func Files(c *inventory.Cluster) []string {
 	return slices.Compact(all)
 }
 
+// fileMissing reports each setting whose file the host lacks.
 func fileMissing(c *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	for _, f := range files(c, s.Host) {

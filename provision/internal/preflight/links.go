@@ -12,9 +12,9 @@ import (
 
 // Link is a TCP connection that a host needs to make to another host or a BIG-IP.
 type Link struct {
-	From, To string
-	At       netip.AddrPort
-	For      string // what listens there
+	From, To string         // names in the inventory
+	At       netip.AddrPort // the destination
+	For      string         // what listens there
 	// Required means that the cluster cannot start without it.
 	Required bool
 	Listener Listener
@@ -68,6 +68,7 @@ type links struct {
 	out     []Link
 }
 
+// add adds a link, unless it connects a host to itself or neither host is joining.
 func (l *links) add(from, to inventory.Host, port uint16, what string, required bool) {
 	if from.Name == to.Name || !l.joins(from) && !l.joins(to) {
 		return
@@ -102,6 +103,7 @@ func isActiveDroverUnit(u survey.Unit) bool {
 	return u.Ours && u.Active != "inactive" && u.Active != "failed"
 }
 
+// controlPlane adds the links to etcd and the API servers, and those from the masters to the kubelets.
 func (l *links) controlPlane() {
 	for _, to := range l.hosts {
 		master := to.Role == inventory.RoleMaster
@@ -137,6 +139,8 @@ func (l *links) mesh() {
 	}
 }
 
+// peers reports whether to test the BGP link between two hosts. With route reflectors, only the links to a reflector
+// exist. In a full mesh, see fullMesh; the first and the last joining host count as adjacent.
 func (l *links) peers(a, b inventory.Host) bool {
 	if l.c.Calico.Topology == inventory.TopologyRouteReflectors {
 		return slices.Contains(l.c.Calico.RouteReflectors, a.Name) || slices.Contains(l.c.Calico.RouteReflectors, b.Name)

@@ -14,6 +14,8 @@ import (
 
 // This file checks a host's addresses, routes and DNS.
 
+// addressAbsent reports a host whose inventory address is on none of its interfaces, as happens behind NAT. It reports
+// nothing if the interfaces could not be read.
 func addressAbsent(_ *inventory.Cluster, s subject) diag.Problems {
 	if _, ok := s.ownInterface(); ok || !s.facts.NetworkSeen {
 		return nil
@@ -73,7 +75,7 @@ func networkOverlap(c *inventory.Cluster, s subject) diag.Problems {
 	type network struct {
 		prefix netip.Prefix
 		what   string
-		near   bool
+		near   bool // directly attached, not behind a gateway
 	}
 	var networks []network
 	for _, i := range s.facts.Interfaces {
@@ -108,6 +110,7 @@ func networkOverlap(c *inventory.Cluster, s subject) diag.Problems {
 	return all
 }
 
+// routed describes a route for a message.
 func routed(t survey.Route) string {
 	switch {
 	case t.Via != "" && t.Interface != "":
@@ -124,6 +127,8 @@ func isCalicoInterface(name string) bool { return strings.HasPrefix(name, "cali"
 // isCalicoRoute reports whether Calico created the route: BIRD for an address block, or Felix for a pod.
 func isCalicoRoute(t survey.Route) bool { return t.Proto == "bird" || isCalicoInterface(t.Interface) }
 
+// dnsBroken reports an /etc/resolv.conf that pods cannot use, unless the kubelet is configured to use another file. It
+// also reports required names that the host cannot resolve.
 func dnsBroken(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	if _, own := s.Kubelet.Config["resolvConf"]; !own {

@@ -9,11 +9,11 @@ import (
 
 // Puppet holds the conflicts between a host's Puppet agent and drover.
 type Puppet struct {
-	Conflicts []catalog.Conflict
+	Conflicts []catalog.Conflict // what both Puppet and drover would manage
 	// From names the source of the agent's resource list: "catalog", "resources.txt", or "" if neither was
 	// read.
 	From string
-	// Why explains why the information is incomplete. It is empty otherwise.
+	// Why explains why the agent's resource list could not be read in full. It is empty otherwise.
 	Why string
 	// Err is set if the agent could not be probed.
 	Err error
@@ -58,7 +58,7 @@ func (p Puppet) problems() diag.Problems {
 	for _, group := range grouped(p.Conflicts) {
 		c := group[0]
 		problem := diag.Problem{Measured: c.Resource.String() + " at " + c.Place(), Wanted: managedByDroverOnly}
-		if c.Bearable {
+		if c.Bearable { // the conflict may be harmless
 			problem.Severity = diag.Warning
 		}
 		problem.Summary = fmt.Sprintf("%s: Puppet's %s %s (%s)", listed(names(group)), c.Resource, c.Why, c.Place())

@@ -24,7 +24,7 @@ const (
 	NoRoute   Outcome = "no route to host"
 )
 
-// Attempt is a tested link with its outcome.
+// Attempt is a tested link, a TCP connection that a host needs to another host or a BIG-IP, with its outcome.
 type Attempt struct {
 	Link
 	Outcome Outcome
@@ -39,8 +39,9 @@ type Reach struct {
 	NoForwarding map[string]bool
 }
 
-// portUnreachable reports failed links, once per destination port and outcome. For waivers, the problem belongs to the
-// destination host, or to the source host if the destination is a BIG-IP.
+// portUnreachable reports failed links, once per destination port and outcome. The problem is attributed to the
+// destination host, or to the source host if the destination is a BIG-IP. That is the host for which the inventory can
+// waive it.
 func portUnreachable(r checkInput) diag.Problems {
 	type end struct {
 		host, bigIP string
@@ -50,6 +51,8 @@ func portUnreachable(r checkInput) diag.Problems {
 	from := map[end][]Attempt{}
 	var ends []end
 	for _, a := range r.Reach.Attempts {
+		// Peer and Signed are BIG-IPs without and with a BGP password. A BIG-IP may refuse a host that is not its BGP
+		// neighbor yet, so a refusal is no sign of a network problem.
 		toBigIP := a.Listener == Peer || a.Listener == Signed
 		if a.Outcome == Connected || toBigIP && a.Outcome == Refused {
 			continue
@@ -96,7 +99,7 @@ func hostPortProblem(from []Attempt) diag.Problem {
 		Summary: fmt.Sprintf("there is no connection to its port %d (%s) from %s: %s", a.At.Port(), a.For, listed(names), a.Outcome),
 		Fix:     "let TCP to " + a.At.String() + " through from there: " + cause(a),
 	}
-	if a.Outcome == Refused && a.Listener == Unknown {
+	if a.Outcome == Refused && a.Listener == Unknown { // the port may just not be open yet
 		p.Severity = diag.Warning
 		p.Summary += ", so nothing listens there, or a firewall rejects it"
 	}
@@ -119,6 +122,7 @@ func bigIPProblem(a Attempt) diag.Problem {
 	}
 }
 
+// severity returns Error if the cluster cannot start without the link, and otherwise Warning.
 func severity(a Attempt) diag.Severity {
 	if a.Required {
 		return diag.Error

@@ -86,6 +86,8 @@ var features = []struct{ name, user string }{
 	{survey.NFTables, "kube-proxy and Calico write rules into it"},
 }
 
+// kernelFeature reports required features that the kernel is known to lack. A feature that could not be determined is
+// not reported.
 func kernelFeature(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	for _, f := range features {
@@ -127,7 +129,8 @@ const (
 	clockFail = 10 * time.Second
 )
 
-// clockOffset checks the clock offset, minus the measurement error.
+// clockOffset compares the host's clock with that of the machine that runs drover. Only the part of the offset that
+// exceeds the measurement error counts.
 func clockOffset(_ *inventory.Cluster, s subject) diag.Problems {
 	c := s.facts.Clock
 	certain := c.Offset.Abs() - c.Error
@@ -186,6 +189,7 @@ func packageMissing(c *inventory.Cluster, s subject) diag.Problems {
 	return all
 }
 
+// readOnly reports directories that drover must write to, but that even root cannot.
 func readOnly(_ *inventory.Cluster, s subject) diag.Problems {
 	if len(s.facts.ReadOnly) == 0 {
 		return nil

@@ -25,8 +25,8 @@ var (
 // by default, its state.
 type install struct{ program, config, state string }
 
-// installs are the packages of distributions, and Puppet's own packages and those with the same
-// paths.
+// installs lists the two known layouts: that of distribution packages, and that of Puppet's own packages and compatible
+// ones.
 var installs = [...]install{
 	{"/usr/bin/puppet", "/etc/puppet/puppet.conf", "/var/cache/puppet/state"},
 	{"/opt/puppetlabs/bin/puppet", "/etc/puppetlabs/puppet/puppet.conf", "/opt/puppetlabs/puppet/cache/state"},
@@ -76,11 +76,11 @@ func (a Agent) known() bool { return a.RunLock != "" && a.Lock != "" }
 
 // State is the state of an agent.
 type State struct {
-	// PID is the running process, or 0. Started is its start time in ticks since the boot with the
-	// ID Boot. Space is its PID namespace.
+	// PID is the process of the current agent run, or 0. The other fields tell it from another process with the same
+	// PID: Started is its start time in ticks since boot, Boot the host's boot ID, and Space the PID namespace.
 	PID                  int
 	Started, Boot, Space string
-	// Disabled means that the agent is disabled, with Reason.
+	// Disabled means that the agent is disabled, as by `puppet agent --disable`. Reason is the message given then.
 	Disabled bool
 	Reason   string
 }
@@ -94,7 +94,8 @@ type Status struct {
 	State
 	// Managed is what the agent manages on the host.
 	Managed Managed
-	// WithoutTimer means that the host has no timer that enables the agent again.
+	// WithoutTimer means that drover disabled the agent, but could not start the systemd timer that re-enables the
+	// agent if drover is killed.
 	WithoutTimer bool
 }
 
@@ -103,11 +104,11 @@ const (
 	marker = "@@drover-puppet@@ "
 	// maxCatalog is the maximum size of a catalog, in bytes.
 	maxCatalog = 64 << 20
-	// queryLimit allows for the start of Ruby on a busy host.
+	// queryLimit is the timeout of a script. It allows for the start of Ruby on a busy host.
 	queryLimit = 2 * time.Minute
 )
 
-// Query queries an agent and, if managed is set, what it manages.
+// Query reads the state of a host's agent. If managed is set, it also reads which resources the agent manages.
 func Query(ctx context.Context, h host.Reader, a Agent, managed bool) (Status, error) {
 	want := ""
 	if managed {
@@ -157,6 +158,7 @@ func parse(res host.Result, a Agent) (Status, error) {
 	return l, nil
 }
 
+// line parses one line of the scripts' output; word is its first word.
 func (l *Status) line(word, rest string) (err error) {
 	switch word {
 	case "setting":

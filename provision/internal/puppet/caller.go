@@ -55,8 +55,8 @@ func stat(proc string, pid int) (parent int, started string, ok bool) {
 	return parent, fields[19], err == nil
 }
 
-// Is reports whether the running agent is an ancestor of this process. The boot ID, PID namespace
-// and start time exclude other processes with the same PID.
+// Is reports whether the running Puppet agent that s describes is an ancestor of this process. The boot ID, PID
+// namespace (Space) and start time rule out another process with the same PID.
 func (c Caller) Is(s State) bool {
 	started, known := c.started[s.PID]
 	return s.Running() && known && s.Boot == c.boot && s.Space == c.space && s.Started == started

@@ -22,8 +22,8 @@ var (
 
 // Hold keeps a host's Puppet agent disabled while drover changes the host.
 type Hold struct {
-	Run    Run
-	Caller Caller
+	Run    Run    // the drover run, which is named in the agent's disable message
+	Caller Caller // drover's ancestor processes, to detect that the agent started drover
 	// Wait is how long to wait for a running agent to finish. For is the delay after which a timer on the host
 	// re-enables the agent, in case drover is killed.
 	Wait, For time.Duration
@@ -47,6 +47,7 @@ func (o Hold) Take(ctx context.Context, w host.Writer, a Agent) (Agent, error) {
 		o.Say("Puppet's agent on " + w.Name() + " started this run, so drover neither waits for it nor disables it")
 		return Agent{}, nil
 	}
+	// RunOf returns "" for a disable message that drover did not write.
 	if l.Disabled && RunOf(l.Reason) == "" {
 		o.Say(fmt.Sprintf("Puppet's agent on %s was disabled by others, and stays disabled: %q", w.Name(), l.Reason))
 		return Agent{}, o.waitUntilIdle(ctx, w, a, l.State)

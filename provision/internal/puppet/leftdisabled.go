@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// ID returns the plan ID of a host's Puppet agent.
+// ID returns the ID under which a host's Puppet agent appears in a plan, drover's list of changes.
 func ID(hostname string) plan.ID { return plan.NewID(hostname, "puppet", "agent") }
 
 // LeftDisabled returns a step that re-enables a Puppet agent that an interrupted drover run left disabled. It
@@ -27,6 +27,7 @@ func LeftDisabled(hostname string, run func() string) resource.Step {
 			if _, there := snap.Files[NotePath]; !read && there {
 				return plan.State{"agent": "maybe disabled by drover: " + NotePath + " cannot be read"}, nil
 			}
+			// Nothing is to be done if there is no note, or if the current run wrote it.
 			if !read || n.Run != "" && n.Run == run() {
 				return want, nil
 			}

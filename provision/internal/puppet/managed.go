@@ -13,7 +13,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/catalog"
 )
 
-// Managed lists the resources that a Puppet agent manages on its host.
+// Managed lists the resources that a Puppet agent manages on its host. They come from the agent's cached catalog or,
+// failing that, from its resources.txt, which has only their titles. From names the source, and Why says why a source
+// could not be used.
 type Managed struct{ catalog.Managed }
 
 // line parses one output line of the script that queries the agent; word is its first word. The line holds the
@@ -52,6 +54,7 @@ func (m *Managed) line(word, rest string) error {
 	return nil
 }
 
+// decode returns the content of a file that the script printed in base64. form is "gzip" or "plain".
 func decode(form, encoded string) (io.ReadCloser, error) {
 	raw, err := base64.StdEncoding.DecodeString(encoded)
 	switch {

@@ -22,8 +22,8 @@ type Run struct {
 	Since time.Time
 }
 
-// Reason returns the reason with which an agent is disabled. It only has characters that need no
-// escaping in JSON and in a shell.
+// Reason returns the message with which this run disables an agent. RunOf recognizes it later. It only has characters
+// that need no escaping in JSON and in a shell.
 func (r Run) Reason() string {
 	text := "drover run " + r.ID + ": " + r.What + " by " + r.Owner + ", since " + r.Since.UTC().Format(time.RFC3339)
 	return strings.Map(func(c rune) rune {
@@ -47,8 +47,8 @@ func RunOf(reason string) string {
 
 // Note is the content of the file at NotePath.
 type Note struct {
-	Run   string
-	Since string
+	Run   string // ID of the run that disabled the agent
+	Since string // when that run started
 	Lock  string // the file that disables the agent
 }
 

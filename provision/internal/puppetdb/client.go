@@ -33,7 +33,7 @@ type Client struct {
 // Limits for one response. A host's facts take tens of kilobytes.
 const (
 	maxAnswer  = 256 << 20
-	maxRow     = 4 << 20
+	maxRow     = 4 << 20 // one element of the response's JSON array
 	dialLimit  = 10 * time.Second
 	firstByte  = 60 * time.Second // PuppetDB evaluates the query before it sends headers
 	maxExcerpt = 300              // bytes quoted from an error response
@@ -174,6 +174,8 @@ type AnswerError struct{ Err error }
 func (e *AnswerError) Error() string { return "its answer cannot be used: " + e.Err.Error() }
 func (e *AnswerError) Unwrap() error { return e.Err }
 
+// badAnswer returns an *AnswerError for a truncated or malformed response, and other read errors unchanged. If err is
+// nil, otherwise is the message.
 func badAnswer(err error, otherwise string) error {
 	var syntax *json.SyntaxError
 	switch {
@@ -190,7 +192,7 @@ func badAnswer(err error, otherwise string) error {
 // limit is a reader that limits the size of each row and of the whole response.
 type limit struct {
 	r        io.Reader
-	row, all int64
+	row, all int64 // bytes left for the current row and for the response
 }
 
 func (l *limit) Read(p []byte) (int, error) {

@@ -15,16 +15,16 @@ type Node struct {
 	Extensions map[string]string // certificate extensions, signed by Puppet's CA
 	Status     Status
 
-	parts map[string]json.RawMessage
+	parts map[string]json.RawMessage // the row's columns, such as "facts.ssh"
 }
 
 // Status is the state of a node and of its agent's last run.
 type Status struct {
-	Known       bool // PuppetDB has a record of the node
-	Deactivated time.Time
-	Expired     time.Time
-	Report      string // status of the latest report: failed, changed, unchanged, or "" if there is none
-	NoopPending bool   // noop mode held back changes
+	Known       bool      // PuppetDB has a record of the node
+	Deactivated time.Time // when it was deactivated; zero if it was not
+	Expired     time.Time // when PuppetDB expired it for inactivity; zero if it did not
+	Report      string    // status of the latest report: failed, changed, unchanged, or "" if there is none
+	NoopPending bool      // noop mode held back changes
 	// CachedOnFailure means that the agent used its cached catalog because it could not get a new one.
 	CachedOnFailure bool
 }
@@ -75,7 +75,8 @@ func (n Node) Text(path string) (text string, ok bool) {
 	return text, text != ""
 }
 
-// dig returns the value at a dotted path.
+// dig returns the value at a dotted path. A column's name may itself contain dots, so dig finds the longest prefix of
+// the path that is a column, and descends from there.
 func (n Node) dig(path string) (json.RawMessage, bool) {
 	parts := strings.Split(path, ".")
 	for i := len(parts); i > 0; i-- {

@@ -52,9 +52,10 @@ func (c *Client) Hosts(ctx context.Context, cluster string, paths, others []stri
 	return nodes, statuses, at, nil
 }
 
-// namesAtOnce is how many names a query may have.
+// namesAtOnce is the maximum number of certnames in one query.
 const namesAtOnce = 1000
 
+// oneOf returns the query condition that the certname is one of names.
 func oneOf(names []string) []any { return []any{"in", "certname", []any{"array", names}} }
 
 // topOf returns the first two elements of a path, such as facts.networking or trusted.extensions.

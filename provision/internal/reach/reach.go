@@ -47,6 +47,8 @@ func Test(ctx context.Context, hosts map[string]Host, listen Listen, links []pre
 	attempts := l.try(ctx, links)
 	err := l.stopListeners(ctx, listeners)
 	for _, a := range attempts {
+		// Drop attempts that prove nothing: the source could not run tests, or the port needed a temporary listener
+		// (NotListening) and that listener failed.
 		if l.reach.CannotConnect[a.From] == "" && (a.Listener != preflight.NotListening || l.reach.CannotListen[a.To] == "") {
 			l.reach.Attempts = append(l.reach.Attempts, a)
 		}
@@ -54,6 +56,7 @@ func Test(ctx context.Context, hosts map[string]Host, listen Listen, links []pre
 	return l.reach, err
 }
 
+// tester holds the state of one call of Test. mu guards reach, the result.
 type tester struct {
 	hosts map[string]Host
 	start Listen
@@ -95,7 +98,7 @@ func (l *tester) listen(ctx context.Context, links []preflight.Link) []tempListe
 			if err != nil {
 				l.recordError(l.reach.CannotListen, name, err)
 			}
-			var refused *host.ExitError
+			var refused *host.ExitError // the script ran and failed, so there is nothing to stop
 			if stop == nil || errors.As(err, &refused) {
 				return nil
 			}

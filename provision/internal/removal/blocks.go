@@ -16,7 +16,8 @@ import (
 // deletion of the node, it finds the blocks in its next scan, every five minutes.
 const releaseLimit = 7 * time.Minute
 
-// blocksGone waits until Calico's controllers have released the node's address blocks. drover does
+// blocksGone returns the step of a node's removal that waits until Calico's controllers have released the node's
+// address blocks, the parts of the pod CIDR that were assigned to it. The step runs after those in needs. drover does
 // not delete the blocks itself, because it cannot know whether their addresses are still in use.
 func blocksGone(name string, needs ...plan.ID) resource.Step {
 	return resource.Step{

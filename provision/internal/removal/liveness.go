@@ -13,11 +13,13 @@ import (
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 
+// This file decides whether a node is dead, so that its pods may be deleted instead of evicted.
+
 // liveness is the result of one liveness check of a node.
 type liveness struct {
 	noNode   bool   // there is no Node
 	evidence string // why the node is alive; empty if there is no evidence
-	last     string // the last heartbeat
+	last     string // identifies the last heartbeat; changes when another arrives
 }
 
 // heartbeats is the evidence reported for a node that still sends heartbeats.
@@ -27,17 +29,17 @@ const heartbeats = "the cluster receives heartbeats from it"
 var errAlive = errors.New("it is alive")
 
 const (
-	// silenceDuration is how long a node must send no heartbeat to count as dead. The pods of a dead node
-	// are deleted without an eviction. If the node were alive, that would violate disruption
-	// budgets, lose data, and run the pod of a StatefulSet twice. It is also longer than an etcd election,
-	// or an interruption by a busy disk or an unstable link.
+	// silenceDuration is how long a node must send no heartbeat to count as dead. It is longer than an etcd election,
+	// or an interruption by a busy disk or an unstable link. A wrong verdict is costly: deleting the pods of a live
+	// node would violate disruption budgets, lose data, and run the pod of a StatefulSet twice.
 	silenceDuration = 30 * time.Second
 	// decisionLimit is the time limit of the check. After a failed query, the silence starts again.
 	decisionLimit = 3 * time.Minute
 )
 
-// isDead decides whether a node or the previous machine of a master is dead, or why it is not. It measures the silence
-// with the local clock, because the clocks of the nodes may be wrong.
+// isDead calls check repeatedly to decide whether a node, or the previous machine of a master, is dead. If it is alive,
+// why holds the evidence. A node without a Node object counts as dead at once. The silence is measured with the local
+// clock, because the clocks of the nodes may be wrong.
 func isDead(ctx context.Context, node string, check func(context.Context) (liveness, error), waiting func(string)) (is bool, why string, err error) {
 	var last string
 	var since time.Time // zero: no silence observed yet
@@ -72,7 +74,8 @@ func isDead(ctx context.Context, node string, check func(context.Context) (liven
 	return err == nil, "", err
 }
 
-// checkLiveness returns a liveness check that uses the heartbeats of a node and then its machine.
+// checkLiveness returns a check for isDead. It looks at the node's heartbeats and, only if they have stopped, calls
+// lives to look at the machine.
 func checkLiveness(w resource.Env, node string, lives LivenessCheck) func(context.Context) (liveness, error) {
 	return func(ctx context.Context) (liveness, error) {
 		api, err := w.Cluster.API(ctx)
@@ -99,12 +102,14 @@ func checkLiveness(w resource.Env, node string, lives LivenessCheck) func(contex
 // there, or "".
 type LivenessCheck func(context.Context, resource.Env) (string, error)
 
-// NoHostCheck relies on the heartbeats only, because the machine must not be contacted.
+// NoHostCheck is the LivenessCheck for a command that does not contact the machine. Its result is never empty, so a
+// node does not count as dead merely because its heartbeats have stopped.
 func NoHostCheck(context.Context, resource.Env) (string, error) {
 	return "its machine was not checked", nil
 }
 
-// checkMachine checks the machine of a node. Without a connection it returns "".
+// checkMachine is the LivenessCheck that looks over SSH for a running kubelet or pod processes. If drover has no
+// connection to the machine (Reached is false), it returns "", and the heartbeats alone decide.
 func (n Node) checkMachine(ctx context.Context, w resource.Env) (string, error) {
 	if !n.Reached {
 		return "", nil

@@ -15,6 +15,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file has the additional steps that the removal of a master needs. in.Nodes lists all nodes that the run removes,
+// and needs lists the steps that a new step must wait for.
+
 // members returns the IDs of the etcd members that are removed.
 func (in Inputs) members() []uint64 {
 	var ids []uint64
@@ -26,7 +29,7 @@ func (in Inputs) members() []uint64 {
 	return ids
 }
 
-// Snapshot returns the snapshot of etcd before a master is removed. A remaining master stores it.
+// Snapshot returns the step that takes an etcd snapshot before a master is removed. A remaining master stores it.
 func (in Inputs) Snapshot(n Node, needs ...plan.ID) resource.Step {
 	going := in.members()
 	return voting.Snapshot(n.Name, in.Now, func(m etcd.Member) bool { return slices.Contains(going, m.ID) }, needs...)
@@ -41,9 +44,9 @@ func (in Inputs) LeaveEtcd(n Node, what string, add func(resource.Resource) plan
 	}
 	r := voting.Removal{
 		ID: voting.RemovalID(n.Name, n.Member.ID), Member: *n.Member, What: what, NotLeaders: in.members(),
-		Serial: "etcd", // the same as its units: no etcd restarts while the members change
+		Serial: "etcd", // shared with etcd's units, so that no etcd restarts while the members change
 	}
-	if !n.Member.Learner {
+	if !n.Member.Learner { // a learner cannot be the leader
 		needs = append(needs, add(r.MoveLeader(n.Name, needs...)))
 	}
 	return append(needs, add(r.Gone(needs...)))
@@ -53,8 +56,9 @@ func (in Inputs) LeaveEtcd(n Node, what string, add func(resource.Resource) plan
 // fail because of an election or a busy host.
 const redundancyLimit = 15 * time.Second
 
-// checkRedundancy checks again that the other masters suffice. Draining may have taken long, and others may
-// have failed since the start of the run.
+// checkRedundancy checks that the cluster survives without n: etcd keeps its quorum, and another master's API server
+// can take over. This repeats a check from the start of the run, because draining may have taken long and other masters
+// may have failed since.
 func (in Inputs) checkRedundancy(ctx context.Context, w resource.Env, n Node) error {
 	var first []uint64 // the members that are removed up to this one
 	for _, o := range in.Nodes {
@@ -87,7 +91,7 @@ func (in Inputs) checkRedundancy(ctx context.Context, w resource.Env, n Node) er
 	})
 }
 
-// checkRedundancyAfter adds this check to the end of a step.
+// checkRedundancyAfter adds checkRedundancy to the end of a step.
 func (in Inputs) checkRedundancyAfter(s resource.Step, n Node) resource.Step {
 	perform := s.Perform
 	s.Perform = func(ctx context.Context, w resource.Env, c plan.Change) error {
@@ -147,6 +151,8 @@ func controlPlaneCommand(verb string) host.Cmd {
 	return host.Cmd{Argv: append([]string{"sh", "-c", controlPlaneScript, "drover-retire", verb, resource.StartedDir}, units...)}
 }
 
+// controlPlaneScript takes the verb, the directory in which drover records the units that it started, and the units. It
+// skips units without such a record.
 const controlPlaneScript = `: drover-retire
 verb=$1 started=$2
 shift 2

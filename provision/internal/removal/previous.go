@@ -13,13 +13,17 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file handles the replacement of a machine by a new one with the same node name. The "previous" or "former"
+// machine is the old one.
+
 // Former is the previous machine of a node whose name another machine takes over.
 type Former struct {
 	UID string // UID of its Node; empty if it has been deleted
-	// Machine is the name of the connection to the previous machine, if its address is known and is
-	// not that of the new machine.
+	// Machine is the name of drover's SSH connection to the previous machine, as NAME@ADDRESS. It is empty if that
+	// address is unknown or is now the new machine's.
 	Machine string
-	// Gone are the steps that must be done before the new Node is created. Of sets it in Steps.
+	// Gone are the steps that delete the previous Node and wait for the release of its Calico address blocks. The new
+	// Node is created after them. It is only set in the result of the function Of.
 	Gone []plan.ID
 }
 
@@ -32,20 +36,19 @@ func (f Former) HasNode(ctx context.Context, access *cluster.Client, name string
 	return err == nil && Node{Former: &f}.isNode(state), err
 }
 
-// PreviousMaster returns the steps that remove the previous machine of a master that joins at address. The
-// steps run in sequence; the parameter after gives the dependencies of the first one.
-//
-// Unlike a kube-node, that machine is not drained, and its address blocks are not waited for: etcd
-// lacks a member until the new machine has joined, and its repair must not depend on pods or Calico.
+// PreviousMaster returns the steps that remove the previous machine of the master j, which joins at address. The steps
+// run in sequence, and the first one waits for the step after. Unlike a worker node, that machine is not drained, and
+// its address blocks are not waited for: etcd lacks a member until the new machine has joined, and its repair must not
+// depend on pods or Calico.
 func PreviousMaster(j identity.Joiner, address netip.Addr, after plan.ID) (steps []resource.Step) {
 	add := func(s resource.Step) { steps, after = append(steps, s), s.ID }
-	if j.Elsewhere {
+	if j.Elsewhere { // the previous machine had another address, so it may still be running
 		add(previousMasterDown(j, address, after))
 	}
-	if j.FormerNode != "" {
+	if j.FormerNode != "" { // it still has a Node
 		add(previousMasterNodeDeleted(j, after))
 	}
-	if j.Former != nil {
+	if j.Former != nil { // it is still an etcd member
 		member := voting.Removal{ID: voting.RemovalID(j.Name, j.Former.ID), Member: *j.Former, What: "of the previous machine"}
 		add(member.Gone(after))
 	}
@@ -98,9 +101,11 @@ func checkPreviousMaster(access *cluster.Client, j identity.Joiner, address neti
 		if err != nil {
 			return liveness{}, err
 		}
+		// Runs returns an error if the previous machine's etcd answers or its kubelet reports its status.
 		if runs := j.Runs(address, status, node); runs != nil {
 			return liveness{evidence: runs.Error()}, nil
 		}
+		// Unless the Node has another address than the new machine, its heartbeats say nothing about the previous one.
 		if !identity.NodeElsewhere(node, address) {
 			return liveness{}, nil
 		}

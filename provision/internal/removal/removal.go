@@ -26,18 +26,19 @@ import (
 type Node struct {
 	Name    string
 	Address netip.Addr // invalid if it is unknown
-	Reached bool       // drover has an SSH connection to its host
-	Named   bool       // it is in the inventory
-	Made    reset.Host // what drover installed on the host, if it is connected
+	Reached bool       // drover can use its machine over SSH; if not, the machine is not reset
+	Named   bool       // the inventory still lists it
+	Made    reset.Host // the units and files to uninstall; set only if Reached
 	Master  bool
 	Member  *etcd.Member // its etcd member; nil if it has none
-	Former  *Former      // set if a replacement machine takes over the node's name
+	Former  *Former      // set if this is an old machine whose name a new one takes over
 	// Ended means that an earlier run has already deleted the Node object, so nothing is left to do on the
 	// host.
 	Ended bool
 }
 
-// On returns the name of the connection to the node's machine.
+// On returns the name of the SSH connection to the machine that is removed. For a replaced machine that is not the
+// node's name, which already refers to the new machine.
 func (n Node) On() string {
 	if n.Former != nil {
 		return n.Former.Machine
@@ -45,7 +46,8 @@ func (n Node) On() string {
 	return n.Name
 }
 
-// LeavesAddress reports whether the node's IP address is unused after the removal.
+// LeavesAddress reports whether the node's IP address is unused after the removal. It is false if a replacement machine
+// may have the same address.
 func (n Node) LeavesAddress() bool { return n.Former == nil || n.Former.Machine != "" }
 
 // deletionID returns the ID of the step that deletes the Node.
@@ -67,8 +69,9 @@ type Inputs struct {
 	Drain Drain
 	// Readable are the BIG-IPs whose routes drover can read.
 	Readable []inventory.BigIP
-	Services netip.Prefix
-	// Blind means that there are BIG-IPs whose routes drover cannot read.
+	Services netip.Prefix // the cluster's Service CIDR
+	// Blind means that there are BIG-IPs whose routes drover cannot read. It then waits a fixed time for them to drop
+	// their routes through a node.
 	Blind bool
 	// Host returns the connection to a host, or nil.
 	Host func(name string) host.Reader
@@ -91,8 +94,9 @@ type Steps struct {
 	Former map[string]Former
 }
 
-// Of returns the resources that remove nodes. Masters are removed one after the other, in order.
-// forgotten are the changes that remove the nodes from the BIG-IPs; the hosts are reset after them.
+// Of returns the steps that remove nodes. Each node is cordoned, stops announcing Service addresses and is drained.
+// Then its host is reset and its Node deleted. Masters are removed one after the other, in order. forgotten are the
+// steps that remove the nodes from the BIG-IPs' BGP neighbors; the hosts are reset after them.
 func Of(in Inputs, forgotten []plan.ID) Steps {
 	s := Steps{Former: map[string]Former{}}
 	add := func(r resource.Resource) plan.ID {
@@ -146,7 +150,8 @@ func Of(in Inputs, forgotten []plan.ID) Steps {
 	return s
 }
 
-// outOfService takes a node out of service and drains it.
+// outOfService adds the steps that cordon a node, stop its BGP announcements of Service addresses, wait for the BIG-IPs
+// to drop those routes, and drain it. It returns the ID of the drain.
 func (in Inputs) outOfService(n Node, add func(resource.Resource) plan.ID, needs []plan.ID) (drained plan.ID) {
 	cordoned := add(cordonToRemove(n.Name, needs...))
 	unserving := []plan.ID{add(Exclude(n.Name, in.Blind, cordoned))}
@@ -156,7 +161,9 @@ func (in Inputs) outOfService(n Node, add func(resource.Resource) plan.ID, needs
 		}
 	}
 	how := in.Drain
-	how.Settle = how.Settle && (n.Former == nil || n.Reached) // a dead node's pods may be missing because there is no room for them
+	// Settle waits until the evicted pods are ready elsewhere. Skip that for a replaced machine that is unreachable:
+	// there may be no room for its pods until the new machine has joined.
+	how.Settle = how.Settle && (n.Former == nil || n.Reached)
 	drain := Drained(n.Name, n.checkMachine, how, append(unserving, cordoned)...)
 	if n.Master { // the next step removes it from all load balancers
 		drain = in.checkRedundancyAfter(drain, n)
@@ -221,7 +228,7 @@ func (in Inputs) routesWithdrawn(n Node, f5 inventory.BigIP, needs ...plan.ID) r
 // HostReset is the step that resets a host. It verifies its own result.
 type HostReset struct{ resource.Step }
 
-// VerifiedByApply means that the engine need not observe the host again.
+// VerifiedByApply marks the step as one whose result need not be read from the host again after it has run.
 func (HostReset) VerifiedByApply() {}
 
 // ResetHost returns the step that uninstalls drover's components from the host and deletes the cluster lock's

@@ -15,8 +15,8 @@ import (
 // Leaving is a node that a run takes out of service, with what is needed for a rollback if the run fails.
 type Leaving struct {
 	Name string
-	// Done is the last step. Takes are the steps after which the node can no longer return to
-	// service.
+	// Done is the step that completes the removal or drain; once it has succeeded, no rollback is needed. Takes are the
+	// points of no return: once one of these steps has started, the node cannot return to service.
 	Done  plan.ID
 	Takes []plan.ID
 	// Same reports whether an existing Node is this node, and not a replacement with the same name.
@@ -42,10 +42,10 @@ func Emptying(node string, stuck IfStuck) Leaving {
 	return Leaving{Name: node, Done: drainID(node), Same: func(state kube.NodeState) bool { return state.Exists() }, IfStuck: stuck, Goal: "drained"}
 }
 
-// Left is the state of a node after an interrupted run. Kept says what keeps it out of service.
+// Left is the state in which a failed run has left a node.
 type Left struct {
-	Exists bool
-	Kept   []string
+	Exists bool     // its Node still exists
+	Kept   []string // what keeps it out of service, such as "cordoned"; empty if nothing does
 }
 
 // Observe reads the state of the node.
@@ -69,8 +69,8 @@ func (l Leaving) Observe(ctx context.Context, access *cluster.Client) (Left, err
 	return left, err
 }
 
-// Rollback returns the node to service if IfStuck asks for that, and describes the state in which the node
-// is left. begun means that one of the steps in Takes has started.
+// Rollback returns the node to service if IfStuck asks for that and it is still possible. It returns a message on the
+// state in which the node is left, or "" if the Node is gone. begun means that one of the steps in Takes has started.
 func (l Leaving) Rollback(ctx context.Context, access *cluster.Client, begun bool) string {
 	left, err := l.Observe(ctx, access)
 	var again, failed string

@@ -17,6 +17,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file has the steps that take a node out of service: cordon, exclude and drain. In a resource.Step, ReadState
+// returns the current state, and Perform runs if that differs from Want, after the steps in Needs.
+
 // IfStuck says what happens to a node that cannot be drained.
 type IfStuck string
 
@@ -29,14 +32,14 @@ const (
 // Drain has the options for draining nodes.
 type Drain struct {
 	kube.Drain
-	Limit   time.Duration
+	Limit   time.Duration // timeout of the eviction, and again of the wait for Settle
 	IfStuck IfStuck
 	// Settle waits until the evicted pods are ready elsewhere before the next node is drained.
 	Settle bool
 }
 
-// Check returns the reasons not to move the pods of nodes, as far as they are known before. Each names the
-// flag that permits it.
+// Check returns the reasons not to drain the nodes that are already known before the drain starts. Each names the flag
+// that overrides it.
 func (d Drain) Check(load kube.Load, nodes ...string) diag.Problems {
 	var out diag.Problems
 	if !d.DisableEviction {
@@ -47,6 +50,7 @@ func (d Drain) Check(load kube.Load, nodes ...string) diag.Problems {
 	return append(out, d.Problems(load.Evicted(nodes...))...)
 }
 
+// id returns the ID of a step that acts on a node through the Kubernetes API rather than on its host.
 func id(kind, node string) plan.ID { return plan.NewID(plan.ClusterHost, kind, node) }
 
 // Cordon cordons a node, or uncordons it.
@@ -84,13 +88,13 @@ func cordonToRemove(node string, needs ...plan.ID) resource.Step {
 	return s
 }
 
-// announceDelay is how long Calico may take to tell its peers that a node is excluded. It is waited
-// for if a BIG-IP's routes cannot be read. If the host were reset earlier, the BIG-IP would keep
-// its routes for the time of graceful restart.
+// announceDelay is how long Calico may take to withdraw an excluded node's routes from its BGP peers. drover waits this
+// long if it cannot read a BIG-IP's routes. If the host were reset earlier, the BIG-IP would keep the routes until BGP
+// graceful restart times out.
 const announceDelay = 10 * time.Second
 
-// Exclude stops the announcement of service addresses from a node. blind means that there are
-// BIG-IPs whose routes drover cannot read.
+// Exclude labels a node so that Calico stops announcing Service addresses from it over BGP. blind means that there are
+// BIG-IPs whose routes drover cannot read; the step then waits for announceDelay.
 func Exclude(node string, blind bool, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: id("exclude", node), Needs: needs, Want: plan.State{"announces services": "no"},
@@ -121,7 +125,7 @@ func Exclude(node string, blind bool, needs ...plan.ID) resource.Step {
 	}
 }
 
-// Include reverts the exclusion of an interrupted removal.
+// Include reverts Exclude after an interrupted removal. It leaves the label alone if drover did not set it.
 func Include(node string) resource.Step {
 	return resource.Step{
 		ID: id("include", node), Want: plan.State{"kept from services by drover": "no"},
@@ -157,9 +161,9 @@ func nodeState(ctx context.Context, access *cluster.Client, node string) (kube.N
 // drainID returns the ID of a drain.
 func drainID(node string) plan.ID { return id("drain", node) }
 
-// Drained evicts the pods of a node, one node after the other. The plan lists the pods, so that the
-// operator approves them. If the node is dead, its pods are deleted instead. It is dead if it sends
-// no heartbeats and lives finds nothing running on its machine.
+// Drained returns the step that evicts the pods of a node. Only one drain runs at a time. The plan lists the pods, so
+// that the operator approves them. If the node is dead, its pods are deleted instead. A node is dead if it sends no
+// heartbeats and the check lives finds nothing running on its machine.
 func Drained(node string, lives LivenessCheck, d Drain, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: drainID(node), Needs: needs, Want: plan.State{"pods": "none"}, Condition: true, Serial: "drain",
@@ -215,6 +219,7 @@ func requireDrained(ctx context.Context, access *cluster.Client, node string) er
 	return err
 }
 
+// perform drains a node and, with d.Settle, waits for the replacement pods. life checks whether the node is alive.
 func (d Drain) perform(ctx context.Context, w resource.Env, node string, life func(context.Context) (liveness, error)) error {
 	api, err := w.Cluster.API(ctx)
 	if err != nil {
@@ -250,6 +255,7 @@ func (d Drain) perform(ctx context.Context, w resource.Env, node string, life fu
 			return err
 		},
 	}, w.Waiting)
+	// If the node sends no heartbeats but did not count as dead, add the reason: it may explain the stuck drain.
 	if err != nil && why != "" && why != heartbeats {
 		return fmt.Errorf("%w; %s", err, why)
 	}

@@ -24,13 +24,13 @@ import (
 //go:embed reset.sh
 var functions string
 
-// Host lists what drover may have installed on one host.
+// Host lists what drover may have installed on one host, so that a reset can find and remove it.
 type Host struct {
 	Name  string
-	Units []string
+	Units []string // systemd units
 	Files []string
-	// Networks are the destinations for which Calico's BIRD may have added routes: the cluster's networks and those that the BIG-IPs
-	// announce. Other routes belong to another BIRD and are kept.
+	// Networks are the destinations for which Calico's BGP daemon, BIRD, may have added routes: the cluster's networks
+	// and those that the BIG-IPs announce. BIRD routes to other destinations are not Calico's, and are kept.
 	Networks []netip.Prefix
 	// WithBackups also removes etcd's snapshots and the API server's audit log.
 	WithBackups bool
@@ -45,7 +45,7 @@ func networks(c *inventory.Cluster) []netip.Prefix {
 	return out
 }
 
-// Of collects the units and files of the named host from the resources.
+// Of collects the units and files of the named host from rs, the resources that drover installs for the inventory.
 func Of(name string, rs []resource.Resource, c *inventory.Cluster) Host {
 	h := Host{Name: name, Networks: networks(c)}
 	for _, r := range rs {
@@ -173,6 +173,8 @@ func join(traces []Trace) string {
 	return strings.Join(words, ", ")
 }
 
+// script returns a shell script: the comment name, the host's variables, the functions of reset.sh, and the commands in
+// end.
 func (h Host) script(name, end string) string {
 	var networks []string
 	for _, n := range h.Networks {
@@ -195,6 +197,7 @@ var systemDirs = []string{
 // dirs returns the directories to remove if they are empty, innermost first.
 func (h Host) dirs() []string {
 	seen := map[string]bool{}
+	// Directories that are not derived from h.Files. "/x" is a dummy file name, because the loop starts at the parent.
 	made := []string{
 		resource.OptDir + "/x", manifests.CNIConfDir + "/x", manifests.CNIBinDir + "/x",
 		"/opt/containerd/bin/x", "/opt/containerd/lib/x", "/run/containerd/x", "/run/nri/x", "/run/nodeagent/x", "/var/lib/containerd/x",

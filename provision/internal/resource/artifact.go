@@ -39,8 +39,8 @@ type Artifact struct {
 	// Staged means that a Release has installed the file next to the version in use, so that Apply only
 	// switches to it.
 	Staged bool
-	Needs  []plan.ID
-	At     *diag.Range
+	Needs  []plan.ID   // resources that must be in place first
+	At     *diag.Range // the place in the inventory that asks for the component
 }
 
 // ArtifactID returns the ID of a component on a host.
@@ -48,20 +48,19 @@ func ArtifactID(hostname, component string) plan.ID {
 	return plan.NewID(hostname, "artifact", component)
 }
 
-// Item returns the wanted version and digest, with unchanged files.
+// Item returns the wanted state: this version and digest, with no file modified since the installation.
 func (a Artifact) Item() plan.Item {
 	return plan.Item{ID: ArtifactID(a.Host, a.Component), Needs: a.Needs, At: a.At, Want: plan.State{
 		"version": a.Version, "digest": a.SHA256, "files": "intact",
 	}}
 }
 
-// Large reports that the installation takes long because of its size. Small changes do not wait for
-// it.
+// Large marks the installation as slow because of the file's size, so that small changes do not wait for it.
 func (a Artifact) Large() bool { return true }
 
 func (a Artifact) dir() string { return under(OptDir, a.Component) }
 
-// Scope returns the component's directory.
+// Scope returns what must be read from the host for Observe: the component's directory.
 func (a Artifact) Scope() facts.Scope {
 	s := facts.Scope{Trees: []string{a.dir()}}
 	if a.Verify {
@@ -86,7 +85,8 @@ func (a Artifact) Observe(_ context.Context, seen Observation) (plan.State, erro
 	return a.state(snap, current.Link), nil
 }
 
-// state returns the state of an installed version.
+// state returns the state of an installed version. It compares the files with record.drover, which the installation
+// wrote: the digest of the release file on the first line, then one recordLine per file.
 func (a Artifact) state(snap facts.Snapshot, version string) plan.State {
 	s := plan.State{"version": version}
 	record := snap.Texts[under(a.dir(), version, "record.drover")]
@@ -115,7 +115,7 @@ func (a Artifact) state(snap facts.Snapshot, version string) plan.State {
 
 // recordLine is a line of record.drover, which lists the metadata and digest of each file at installation.
 type recordLine struct {
-	stamp  string
+	stamp  string // size, mtime, ctime and inode
 	digest string // empty in records of older versions of drover
 	name   string // begins with "./"
 }
@@ -145,9 +145,9 @@ func (a Artifact) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	return a.fetch(ctx, w, h, "", a.useScript())
 }
 
-// fetch downloads or receives the file, verifies and unpacks it. The parameters try and then are shell
-// snippets: try runs in the temporary directory with the unpacked files, and then runs in the component's
-// directory after they were moved into place.
+// fetch downloads or receives the file, verifies and unpacks it. The parameters "try" and "then" are shell
+// snippets. "try" runs in the temporary directory with the unpacked files. "then" runs in the component's directory
+// after the files were moved into place.
 func (a Artifact) fetch(ctx context.Context, w Env, h host.Writer, try, then string) error {
 	if w.Peers == nil {
 		_, err := a.install(ctx, w, h, fanout.Source{}, try, then)
@@ -158,8 +158,8 @@ func (a Artifact) fetch(ctx context.Context, w Env, h host.Writer, try, then str
 	})
 }
 
-// install installs the artifact from the given source. A copy from another host is verified like
-// any other file.
+// install runs the installation script on the host. If way.URL is set, the host downloads a copy from another host,
+// and verifies it like any other file. Otherwise the file comes from a.URL or, with Push, from drover.
 func (a Artifact) install(ctx context.Context, w Env, h host.Writer, way fanout.Source, try, then string) (host.Result, error) {
 	if a.Push && way.URL == "" {
 		if err := w.Releases.Send(ctx, h, a.URL, a.SHA256, a.uploadPath()); err != nil {
@@ -213,6 +213,8 @@ func (a Artifact) uploadPath() string { return under(a.dir(), ".sent") }
 func (a Artifact) script(way fanout.Source, try, then string) string {
 	// One command per line: set -e ignores failures before &&.
 	unpack := fmt.Sprintf("mv .download %[1]s\nchmod 0755 %[1]s", host.Quote(a.Component))
+	// If way.Copies is set, the host keeps the verified file in that directory and serves it to other hosts. keep
+	// holds the shell lines that start serving it.
 	keep, copied := "", host.Quote(way.Copies+"/"+a.Sum())
 	if way.Copies != "" { // other hosts download the installed binary through a symbolic link
 		unpack = fmt.Sprintf("mkdir -p %s\n%s", host.Quote(way.Copies), unpack)

@@ -22,8 +22,9 @@ const begunPrefix = "begun "
 const startKept = "kept"
 
 // notesBegun reports whether the start script writes the begun marker. A unit without later checks needs none,
-// because the script records its start as complete. The marker is unusable for a reload, which keeps the
-// InvocationID, and for a unit with a smoke test, which only runs after an actual start.
+// because the script records its start as complete. The marker is unusable for a reload (Verb is set), which keeps
+// the InvocationID, and for a unit with a smoke test, which only runs after an actual start. It is only written if
+// the digest of the inputs has changed.
 func (u Unit) notesBegun(c plan.Change) bool {
 	return u.checkedLater(c.Action) && u.Verb == "" && u.SmokeTest == "" && c.Before["inputs"] != u.Item().Want["inputs"]
 }

@@ -28,7 +28,7 @@ func Explained(ctx context.Context, r Resource, w Env, err error) error {
 	return fmt.Errorf("%w\n%s", err, text)
 }
 
-// explainedError is an error that has its evidence already.
+// explainedError is an error that already includes the diagnostic text, so that Explained does not append it again.
 type explainedError struct{ error }
 
 func (e explainedError) Unwrap() error { return e.error }

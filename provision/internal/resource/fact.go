@@ -31,7 +31,7 @@ type Fact struct {
 	// Among reports whether an item of Own is part of this run, which may cover only some resources. The fact
 	// depends only on those items, but its digest covers all. nil means that all are part of the run.
 	Among func(plan.ID) bool
-	Now   func() time.Time
+	Now   func() time.Time // the clock for the time of the last change
 
 	state string // the digest of Own, once computed
 	// tells lists the items whose change causes the fact to be rewritten.
@@ -88,8 +88,8 @@ type factContent struct {
 	Cluster  string            `json:"cluster"`
 	Role     string            `json:"role"`
 	Versions map[string]string `json:"versions"`
-	State    string            `json:"state"`
-	Changed  string            `json:"changed"`
+	State    string            `json:"state"`   // the digest of Fact.Own
+	Changed  string            `json:"changed"` // when drover last changed the host, in RFC 3339 format
 }
 
 func (f Fact) content() factContent {

@@ -12,6 +12,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file has the resources for a file, a directory and a file that must be absent. For each, Item gives the
+// wanted state, Scope the paths to read from the host, and Observe the current state from what was read.
+
 // File is a file whose content drover renders.
 type File struct {
 	Host    string
@@ -22,9 +25,9 @@ type File struct {
 	// of Content.
 	Digest, ContentDigest string
 	Mode                  fs.FileMode
-	Owner                 string // empty means "root:root"
-	Needs                 []plan.ID
-	At                    *diag.Range
+	Owner                 string      // empty means "root:root"
+	Needs                 []plan.ID   // resources that must be in place first
+	At                    *diag.Range // the place in the inventory that asks for the file
 }
 
 // FileID returns the ID of a file on a host.
@@ -56,7 +59,7 @@ func (f File) Observe(_ context.Context, seen Observation) (plan.State, error) {
 	return have, err
 }
 
-// Files returns the file.
+// Files returns the file to write. It implements FileSet, so that several files can be written with one command.
 func (f File) Files(plan.Change) ([]host.File, error) {
 	return []host.File{{Path: f.Path, Content: f.Content, FileMeta: host.FileMeta{Mode: f.Mode, Owner: f.Owner}}}, nil
 }
@@ -64,6 +67,8 @@ func (f File) Files(plan.Change) ([]host.File, error) {
 // Apply replaces the file.
 func (f File) Apply(ctx context.Context, w Env, c plan.Change) error { return write(ctx, w, f, c) }
 
+// fileState returns the digest, mode and owner of the file at path p, or nil if it is absent. For a directory, a
+// symbolic link or a file too large to have been hashed, "content" is a description, which matches no digest.
 func fileState(snap facts.Snapshot, p string) (plan.State, error) {
 	if _, dir := snap.Dirs[p]; dir {
 		return plan.State{"content": "a directory"}, nil
@@ -131,7 +136,7 @@ type NoFile struct {
 	Needs []plan.ID
 }
 
-// Item returns an item without a wanted state.
+// Item returns an item whose wanted state is nil, which means absent.
 func (f NoFile) Item() plan.Item { return plan.Item{ID: FileID(f.Host, f.Path), Needs: f.Needs} }
 
 // Scope returns the path of the file.

@@ -15,16 +15,18 @@ import (
 // Gate is a condition that the cluster must meet before dependent changes start: an etcd quorum, an
 // API that answers, nodes that are Ready. It changes nothing.
 type Gate struct {
-	Name  string
-	What  string // describes the condition in messages: "waiting for <What>"
-	Limit time.Duration
+	Name  string        // identifies the gate in a plan
+	What  string        // describes the condition in messages: "waiting for <What>"
+	Limit time.Duration // how long to wait
 	Needs []plan.ID
 	// Again lists dependencies whose change forces a new wait, even if the condition was met when the plan was
 	// made. Otherwise a gate that is already met only orders the changes before and after it.
 	Again []plan.ID
+	// Check returns nil if the condition is met, and otherwise the reason why not.
 	Check func(ctx context.Context, c *cluster.Client) error
-	// Anew returns the check to use if the cluster could not be observed when the plan was made: the state
-	// that the API reports then may be outdated. It is called once per wait. If it is nil, Check is used.
+	// Anew returns the check to use if the cluster could not be observed when the plan was made. An API server that
+	// has just come back may report outdated state, which Check could accept. Anew is called once per wait. If it
+	// is nil, Check is used.
 	Anew func() func(ctx context.Context, c *cluster.Client) error
 	// Explain returns details when the condition is not met. It may be nil.
 	Explain func(ctx context.Context, w Env) string
@@ -61,7 +63,7 @@ func (g Gate) Observe(ctx context.Context, seen Observation) (plan.State, error)
 // Apply waits until the condition is met.
 func (g Gate) Apply(ctx context.Context, w Env, c plan.Change) error {
 	check := g.Check
-	if g.Anew != nil && c.Action == plan.Look {
+	if g.Anew != nil && c.Action == plan.Look { // Look: the cluster could not be observed during planning
 		check = g.Anew()
 	}
 	return wait.For(ctx, wait.Condition{
@@ -86,17 +88,21 @@ type Step struct {
 	ID    plan.ID
 	Needs []plan.ID
 	Want  plan.State
-	// Content, Condition and Serial are copied to the item.
+	// Content, Condition and Serial are copied to the plan.Item. Content identifies wanted content that Want does
+	// not show. Condition marks a step that is waited for. Steps with the same Serial run one at a time.
 	Content   string
 	Condition bool
 	Serial    string
 	// OnlyWaits means that Perform only waits for something outside of drover.
 	OnlyWaits bool
 	// IsLarge means that Perform takes long because of the size of its data.
-	IsLarge   bool
-	Reads     facts.Scope
+	IsLarge bool
+	// Reads lists what must be read from the host for ReadState.
+	Reads facts.Scope
+	// ReadState returns the current state, which is compared with Want.
 	ReadState func(ctx context.Context, seen Observation) (plan.State, error)
-	Perform   func(ctx context.Context, w Env, c plan.Change) error
+	// Perform makes the change.
+	Perform func(ctx context.Context, w Env, c plan.Change) error
 	// Explain returns details when the step fails. It may be nil.
 	Explain func(ctx context.Context, w Env) string
 }

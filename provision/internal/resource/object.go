@@ -20,11 +20,11 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Object is an API object. drover owns the fields that it sets, and no others.
+// Object is the resource for a Kubernetes API object. drover owns the fields that it sets, and no others.
 type Object struct {
 	Object *unstructured.Unstructured
-	Needs  []plan.ID
-	At     *diag.Range
+	Needs  []plan.ID   // resources that must be in place first
+	At     *diag.Range // the place in the inventory that asks for the object
 	// Complete, if not nil, returns a copy of obj with those fields of the live object that must be preserved.
 	// It must not write to the API.
 	Complete func(ctx context.Context, api *kube.Client, obj *unstructured.Unstructured) (*unstructured.Unstructured, error)
@@ -48,7 +48,8 @@ func ObjectID(obj *unstructured.Unstructured) plan.ID {
 // asWanted is the state of an object that an apply would not change.
 const asWanted = "as wanted"
 
-// Item returns the object with all fields that drover sets.
+// Item returns the plan item. Its wanted state is only the placeholder asWanted, because the API server compares
+// the fields in a dry run. Content is a digest of the fields, by which a saved plan is found to be outdated.
 func (o Object) Item() plan.Item {
 	return plan.Item{ID: ObjectID(o.Object), Needs: o.Needs, At: o.At, Want: plan.State{"fields": asWanted}, Content: contentOf(o.Object)}
 }
@@ -106,7 +107,7 @@ func (o Object) Observe(ctx context.Context, seen Observation) (plan.State, erro
 	return ObjectState(c.Observe(ctx, []*unstructured.Unstructured{obj})[kube.KeyOf(obj)])
 }
 
-// ObjectState converts an observation into the state of a plan.
+// ObjectState converts the result of a dry-run apply into the object's current state. nil means absent.
 func ObjectState(got kube.Observation) (plan.State, error) {
 	switch got.State {
 	case kube.AsWanted:
@@ -169,6 +170,7 @@ func applyWithRetry(ctx context.Context, what string, apply func(context.Context
 	}, waiting)
 }
 
+// addressTaken reports whether the API rejected a Service because its cluster IP is already allocated.
 func addressTaken(err error) bool {
 	return apierrors.IsInvalid(err) && strings.Contains(err.Error(), "already allocated")
 }

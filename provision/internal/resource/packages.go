@@ -19,7 +19,7 @@ import (
 type Packages struct {
 	Host     string
 	Packages []ospackage.Package
-	At       *diag.Range
+	At       *diag.Range // the place in the inventory that asks for the packages
 }
 
 // PackagesID returns the ID of a host's packages.
@@ -34,7 +34,7 @@ func (p Packages) Item() plan.Item {
 	return plan.Item{ID: PackagesID(p.Host), Want: want, At: p.At}
 }
 
-// Scope returns the programs of the packages.
+// Scope returns the commands to look for on the host, by which Observe recognizes the packages.
 func (p Packages) Scope() facts.Scope {
 	return facts.Scope{Commands: ospackage.Commands(p.Packages)}
 }

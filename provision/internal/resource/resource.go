@@ -19,7 +19,7 @@ import (
 // Resource is something whose state drover observes and changes, such as a file, a systemd unit or an API
 // object.
 type Resource interface {
-	// Item returns the wanted state for the plan. It is pure.
+	// Item returns the wanted state for the plan. It does no I/O and has no side effects.
 	Item() plan.Item
 	// Scope returns what Observe reads on the item's host.
 	Scope() facts.Scope
@@ -60,10 +60,10 @@ func RampsUp(r Resource) bool {
 	return ok && u.RampsUp()
 }
 
-// InTurn reports whether, in a rolling change, an input that only this systemd unit reads is written only when
-// the rollout reaches the unit's host. That is always so for binaries. Other files of quorum members are
-// written to all hosts at once, because the members need each other to start, and so all need their new
-// certificates.
+// InTurn decides when to write an input, a file or binary that only this systemd unit reads, in a rolling change.
+// True means only when the rollout reaches the unit's host; false means on all hosts at once. It is true for
+// binaries, and for all inputs of a unit that RampsUp. Other files of quorum members are written at once, because
+// the members need each other to start, and so all need their new certificates.
 func InTurn(unit, input Resource) bool {
 	_, program := input.(Artifact)
 	return program || RampsUp(unit)
@@ -100,9 +100,9 @@ type Env struct {
 	// InlineProbe is a probe to append to the last command of a change. nil means that the host is
 	// probed separately.
 	InlineProbe *InlineProbe
-	// InputsChanged means that this run has changed an input of the resource.
+	// InputsChanged means that this run has changed a file or binary that the resource reads when it starts.
 	InputsChanged bool
-	// Waiting receives what a change waits for and its current state.
+	// Waiting receives progress messages while a change waits for a condition.
 	Waiting func(string)
 	// Note receives remarks for the user. It may be nil.
 	Note func(string)
@@ -143,6 +143,7 @@ func digest(content []byte) string {
 // started.
 func DigestOf(items ...plan.Item) string {
 	text := make([]byte, 0, 8<<10)
+	// Each key and value is prefixed with its length, so that different states cannot yield the same text.
 	word := func(w string) {
 		text = append(append(strconv.AppendInt(text, int64(len(w)), 10), ':'), w...)
 	}

@@ -29,7 +29,7 @@ func (s service) active(ctx context.Context, h host.Reader) error {
 	}
 }
 
-// maxRestarts is how many restarts by systemd are tolerated.
+// maxRestarts is the number of automatic restarts by systemd at which a unit counts as crash-looping.
 const maxRestarts = 3
 
 // checkUptime returns nil if the unit has run long enough without a restart.
@@ -41,8 +41,8 @@ func (s service) checkUptime(ctx context.Context, h host.Reader, least time.Dura
 	return err
 }
 
-// uptime returns how long the unit's main process has been running. Too many restarts are a permanent
-// error.
+// uptime returns how long the unit's main process has been running. Too many restarts are a permanent error, which
+// makes the caller stop waiting for the unit.
 func (s service) uptime(ctx context.Context, h host.Reader) (time.Duration, error) {
 	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-c", `: drover-lasts
 systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; cat /proc/uptime`, "drover-lasts", s.name}})

@@ -29,7 +29,7 @@ func (s Sysctls) Item() plan.Item {
 	return plan.Item{ID: SysctlsID(s.Host), Needs: s.Needs, Want: plan.State(s.Values)}
 }
 
-// Scope returns the keys.
+// Scope returns the sysctl keys that must be read from the host for Observe.
 func (s Sysctls) Scope() facts.Scope {
 	return facts.Scope{Sysctls: slices.Sorted(maps.Keys(s.Values))}
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file has the resources for certificates and keys on a host. For each, Item gives the wanted state, Scope the
+// paths to read from the host, and Observe the current state from what was read.
+
 // clusterOwn is the placeholder for the cluster's own certificates and keys in a plan. It makes a plan the
 // same before and after they are generated.
 const clusterOwn = "the cluster's"
@@ -52,7 +55,7 @@ func (s Shared) Observe(_ context.Context, seen Observation) (plan.State, error)
 	return state, err
 }
 
-// Files returns the file.
+// Files returns the file to write, with its content from the bundle.
 func (s Shared) Files(plan.Change) ([]host.File, error) {
 	return []host.File{ofPKI(s.File, s.Bundle.Content(s.File.Path))}, nil
 }
@@ -60,11 +63,12 @@ func (s Shared) Files(plan.Change) ([]host.File, error) {
 // Apply writes the file.
 func (s Shared) Apply(ctx context.Context, w Env, c plan.Change) error { return write(ctx, w, s, c) }
 
+// ofPKI returns a file to write, with the path, mode and owner of f.
 func ofPKI(f pki.File, content []byte) host.File {
 	return host.File{Path: f.Path, Content: content, FileMeta: host.FileMeta{Mode: f.Mode, Owner: f.Owner}}
 }
 
-// Certificate is a certificate and its private key on a host.
+// Certificate is the resource for a leaf certificate and its private key on a host. A CA from Bundle signs it.
 type Certificate struct {
 	Host   string
 	Cert   pki.Certificate

@@ -26,12 +26,12 @@ const StartedDir = "/var/lib/drover/started"
 // that it reads at startup.
 type Unit struct {
 	Host     string
-	Name     string // "kubelet.service"
-	Inputs   []plan.Item
-	Needs    []plan.ID
-	Serial   string
+	Name     string        // "kubelet.service"
+	Inputs   []plan.Item   // a change to one of them restarts the unit
+	Needs    []plan.ID     // other resources that must be in place first
+	Serial   string        // units with the same Serial are restarted one at a time
 	Deadline time.Duration // limit for the start; 0 means one minute
-	Ports    []uint16      // ports that it listens on
+	Ports    []uint16      // ports that it listens on, for diagnosing a failed start
 	// Verb is the systemctl command after which a running unit uses its new inputs. Empty means
 	// restart.
 	Verb string
@@ -87,7 +87,7 @@ func (u Unit) WithDigest() Unit {
 // UnitID returns the ID of a unit on a host.
 func UnitID(hostname, name string) plan.ID { return plan.NewID(hostname, "unit", name) }
 
-// Item returns the unit as active and enabled, with its current inputs.
+// Item returns the wanted state: active, enabled, and started with the current inputs.
 func (u Unit) Item() plan.Item {
 	u = u.WithDigest()
 	return plan.Item{ID: UnitID(u.Host, u.Name), Needs: u.Needs, Triggers: u.inputs.ids, Serial: u.Serial, Want: plan.State{
@@ -95,7 +95,7 @@ func (u Unit) Item() plan.Item {
 	}}
 }
 
-// Scope returns the unit and its file in StartedDir.
+// Scope returns what must be read from the host for Observe: the unit's state and its file in StartedDir.
 func (u Unit) Scope() facts.Scope {
 	return facts.Scope{Units: []string{u.Name}, Paths: []string{u.startedFile()}}
 }
@@ -154,7 +154,8 @@ func (u Unit) OutOfService(before plan.State) bool {
 // RampsUp reports whether several hosts may be changed at once after the first one succeeded.
 func (u Unit) RampsUp() bool { return u.RampUp }
 
-// Down reports whether the unit was not running. systemd may be restarting it again and again.
+// Down reports whether the unit was not active when it was observed. Unlike OutOfService, that includes a unit that
+// systemd keeps restarting.
 func (u Unit) Down(before plan.State) bool {
 	is, _, _ := strings.Cut(before["active"], ",")
 	return is != "active"
@@ -186,7 +187,8 @@ func (e *DisruptionError) Error() string {
 
 func (e *DisruptionError) Unwrap() error { return e.Err }
 
-// Apply starts or restarts the unit so that it reads its inputs.
+// Apply starts or restarts the unit so that it reads its inputs. If the unit fails during an upgrade, its programs
+// are switched back to their previous versions.
 func (u Unit) Apply(ctx context.Context, w Env, c plan.Change) error {
 	err := u.start(ctx, w, c)
 	if err == nil || !u.mayGoBack(c.Action) || errors.As(err, new(*DisruptionError)) {
@@ -197,12 +199,14 @@ func (u Unit) Apply(ctx context.Context, w Env, c plan.Change) error {
 
 func (u Unit) limit() time.Duration { return cmp.Or(u.Deadline, time.Minute) }
 
+// start runs the start script, waits until the unit is ready, and records the start in StartedDir.
 func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 	h, err := w.Host(u.Host)
 	if err != nil {
 		return err
 	}
 	limit := u.limit()
+	// Prepare may stop the unit, so check that the cluster can spare it.
 	if u.Prepare != "" && c.Action != plan.Create { // a new unit is not in service yet
 		if err := u.CanDisrupt(ctx, w); err != nil {
 			return err
@@ -223,7 +227,7 @@ func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 		if err != nil || printed == startRecorded {
 			return err
 		}
-		w.DiscardProbe()
+		w.DiscardProbe() // the host changes further, so the state read along with the script becomes outdated
 		patience := limit
 		if printed == startKept { // started by an earlier run: wait less, to leave time for a restart
 			patience = limit / keptShare
@@ -239,7 +243,9 @@ func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 			return err
 		}
 	}
-	if u.mayGoBack(c.Action) { // drop the rollback links first, so that a recorded start never leaves any
+	// The upgrade has worked. Delete the links to the previous versions before recording the start, so that a
+	// recorded start never leaves any.
+	if u.mayGoBack(c.Action) {
 		if err := (rollback{u}).keep(ctx, w); err != nil {
 			return err
 		}
@@ -316,7 +322,7 @@ func (u Unit) waitUntilUp(ctx context.Context, w Env, h host.Reader, a plan.Acti
 		looked = time.Time{}
 	}
 	svc := service{u.Name}
-	steady := u.minUptime(a) == 0
+	steady := u.minUptime(a) == 0 // true once the unit has run for its minimum uptime
 	return wait.For(ctx, wait.Condition{
 		What: u.Name + " on " + u.Host, Limit: limit, Every: 200 * time.Millisecond,
 		Check: func(ctx context.Context) error {

@@ -23,7 +23,7 @@ func ReleaseID(hostname, component string) plan.ID {
 	return plan.NewID(hostname, "release", component)
 }
 
-// Item returns the installed version.
+// Item returns the same wanted state as the Artifact, under the release's own ID.
 func (r Release) Item() plan.Item {
 	item := r.Artifact.Item()
 	item.ID = ReleaseID(r.Host, r.Component)
@@ -115,7 +115,7 @@ func (u Unit) mayGoBack(a plan.Action) bool {
 // rollback manages the previous versions of the programs of an upgraded unit.
 type rollback struct{ Unit }
 
-// keep deletes the links to the previous versions after the unit has run with the new ones.
+// keep makes the upgrade final: it deletes the "previous" links after the unit has run with the new versions.
 func (r rollback) keep(ctx context.Context, w Env) error {
 	h, err := w.Host(r.Host)
 	if err != nil {
@@ -151,8 +151,8 @@ func (r rollback) switchBack(ctx context.Context, w Env, c plan.Change, failed e
 	return explainedError{fmt.Errorf("%w\n%s", failed, logged)}
 }
 
-// runPrevious switches to the previous versions and waits until the unit runs with them. It returns them, or ""
-// if there are none.
+// runPrevious switches to the previous versions and waits until the unit runs with them. It returns the programs'
+// names and versions as text, or "" if there are no previous versions.
 func (r rollback) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.Change) (versions string, err error) {
 	var ready func(context.Context) error
 	if r.Ready != nil {
@@ -166,6 +166,7 @@ func (r rollback) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.
 	if err := r.waitUntilUp(ctx, w, h, c.Action, ready, r.limit()); err != nil {
 		return versions, err
 	}
+	// Restore the record of the inputs that the unit was last started with, so that it matches the old versions.
 	if before := c.Before["inputs"]; strings.HasPrefix(before, "sha256:") {
 		err = h.WriteFiles(ctx, []host.File{{Path: r.startedFile(), Content: []byte(before + "\n"), FileMeta: host.FileMeta{Mode: 0o644}}})
 	}

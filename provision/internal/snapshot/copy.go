@@ -15,8 +15,8 @@ import (
 // chunkSize is how much of a snapshot is read with one command.
 const chunkSize = 8 << 20
 
-// Copy downloads a snapshot to a local file with mode 0600. An existing file is replaced only after the size and digest of the
-// download have been verified.
+// Copy downloads the etcd snapshot t from a master to the local file "to", with mode 0600. An existing file is
+// replaced only after the size and digest of the download have been verified.
 func Copy(ctx context.Context, master host.Reader, t Taken, to string) (err error) {
 	out, err := os.CreateTemp(filepath.Dir(to), ".drover-snapshot-*") // 0600
 	if err != nil {
@@ -55,7 +55,7 @@ func Copy(ctx context.Context, master host.Reader, t Taken, to string) (err erro
 	return os.Rename(out.Name(), to)
 }
 
-// readChunk reads a piece of a file.
+// readChunk reads up to chunkSize bytes of a file on the master, starting at the byte offset "at".
 func readChunk(ctx context.Context, master host.Reader, path string, at int64) ([]byte, error) {
 	res, err := master.Probe(ctx, host.Cmd{Argv: []string{
 		"sh", "-c", `: drover-etcd-snapshot-read

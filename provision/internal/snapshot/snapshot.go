@@ -25,7 +25,7 @@ const (
 	KeepDays = 14
 )
 
-// Taken is a snapshot that was taken and verified.
+// Taken describes an etcd snapshot that was taken and verified on a master.
 type Taken struct {
 	Host     string `json:"host"`
 	Path     string `json:"path"`
@@ -48,7 +48,8 @@ var script string
 // limit is the timeout of a snapshot, which may write gigabytes to a disk that etcd is also using.
 const limit = 10 * time.Minute
 
-// layout holds the paths and the etcd endpoint on a master.
+// layout holds the locations on a master: the directories of the snapshots, of etcd's binaries and of its
+// certificates, etcd's database file, and its client URL.
 type layout struct{ dir, bin, pki, db, endpoint string }
 
 func defaultLayout() layout {
@@ -82,6 +83,7 @@ func take(ctx context.Context, master host.Writer, now time.Time, a layout) (Tak
 	return t, nil
 }
 
+// marker starts each section header in the output of snapshot.sh.
 const marker = "@@drover-snapshot@@ "
 
 // parse parses the output of snapshot.sh.

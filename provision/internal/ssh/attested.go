@@ -90,4 +90,5 @@ func bareKey(key ssh.PublicKey) ssh.PublicKey {
 	return key
 }
 
+// age formats the age of an attestation for messages. A negative age is shown as 0s.
 func age(d time.Duration) string { return max(d, 0).Round(time.Second).String() }

@@ -33,10 +33,11 @@ exit 0`
 // invocation is a command wrapped for sending over SSH.
 type invocation struct {
 	line   string // the command line for the login shell
-	marker string
+	marker string // a random word that the start script prints and exports
 	prompt string // sudo's password prompt
 }
 
+// invoke builds the command line that runs argv through a start script, under sudo if the host needs it.
 func (c *Conn) invoke(argv []string) invocation {
 	nonce := make([]byte, 8)
 	rand.Read(nonce)

@@ -23,12 +23,12 @@ var honoured = []string{
 // Parser libraries reject directives that are common but irrelevant here, such as `Match final` on RHEL. This reader only fails
 // on a block whose condition it cannot evaluate and that sets an honoured keyword.
 type configReader struct {
-	alias  string
+	alias  string // the host name as it would be passed to ssh
 	home   string
-	values map[string][]string
-	named  bool   // a block other than `Host *` is meant for the alias
-	base   string // the directory for relative includes; as in ssh, ~/.ssh for a file given explicitly
-	depth  int
+	values map[string][]string // the arguments of each keyword, by its lowercase name
+	named  bool                // a block other than `Host *` has a pattern that matches the alias
+	base   string              // the directory for relative includes; as in ssh, ~/.ssh for a file given explicitly
+	depth  int                 // the nesting depth of Include
 	files  *Files
 }
 
@@ -68,6 +68,7 @@ const (
 	undecided // a Match condition that drover cannot evaluate
 )
 
+// file evaluates one ssh_config file, and records the values of the blocks that apply to the alias.
 func (r *configReader) file(path string) error {
 	lines, err := r.files.config(path)
 	if err != nil {
@@ -135,14 +136,17 @@ func (r *configReader) include(args []string) error {
 	return nil
 }
 
+// host reports whether a Host block with these patterns applies to the alias. It also updates r.named.
 func (r *configReader) host(patterns []string) bool {
-	for _, p := range patterns { // a block that excludes the alias is meant for it too
+	for _, p := range patterns { // a negated pattern names the alias too
 		p = strings.TrimPrefix(p, "!")
 		r.named = r.named || p != "*" && matchOne(p, r.alias)
 	}
 	return matchList(patterns, r.alias)
 }
 
+// match evaluates the criteria of a Match block. Criteria such as exec and user make it undecided, unless another
+// criterion rules the block out.
 func (r *configReader) match(criteria []string) scope {
 	result := active
 	for i := 0; i < len(criteria); i++ {

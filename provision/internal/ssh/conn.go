@@ -15,15 +15,17 @@ const maxSessions = 8
 
 // Conn is a read-only connection to a host; changes need a Writer. It is safe for concurrent use.
 type Conn struct {
-	hop      *hop
+	hop      *hop // the host's resolved connection settings
 	opts     Options
-	link     *link
-	ownJumps *Jumps // jump host connections that are not shared with other hosts
-	password string // the sudo password; empty for passwordless sudo
-	sessions chan struct{}
+	link     *link         // the underlying SSH connection
+	ownJumps *Jumps        // jump host connections that are not shared with other hosts
+	password string        // the sudo password; empty for passwordless sudo
+	sessions chan struct{} // a semaphore of size maxSessions
 	uploads  chan struct{} // allows one upload at a time, in addition to sessions
-	execs    atomic.Int64
-	overflow chan *Conn // holds the overflow connection or nil; receiving from it locks it
+	execs    atomic.Int64  // the number of commands sent, for Stats
+	// overflow holds a second connection to the host, opened when sshd refuses more sessions on this one, or nil.
+	// Receiving from the channel locks it.
+	overflow chan *Conn
 }
 
 var _ host.Reader = (*Conn)(nil)
@@ -87,6 +89,7 @@ func (c *Conn) Close() error {
 // Abort closes the connection. Running commands fail with the given error.
 func (c *Conn) Abort(why error) { c.link.fail(why) }
 
+// unreachable returns the error for an operation that did not complete. It sets Lost if the connection has ended.
 func (c *Conn) unreachable(op string, err error) error {
 	e := &host.UnreachableError{Host: c.hop.Name, Op: op, Err: err}
 	if e.Lost = c.link.err() != nil; e.Lost { // otherwise the caller canceled

@@ -16,8 +16,11 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// keyExchanges begins with curve25519: x/crypto's own first choice costs a third
-// more on every connection.
+// This file establishes the SSH connection to one hop: a target host or a jump host. It retries a busy sshd, and
+// turns handshake failures into errors with a suggested fix.
+
+// keyExchanges lists the key exchange algorithms in order of preference. curve25519 comes first, because x/crypto's
+// own first choice costs a third more on every connection.
 var keyExchanges = []string{
 	ssh.KeyExchangeCurve25519, ssh.KeyExchangeMLKEM768X25519,
 	ssh.KeyExchangeECDHP256, ssh.KeyExchangeECDHP384, ssh.KeyExchangeECDHP521,
@@ -108,6 +111,7 @@ func connectOnce(ctx context.Context, h *hop, o Options, known *hostKeyVerifier,
 	return newLink(client, w, a.hostKey, o), nil, nil
 }
 
+// noCommonHostKey reports whether the negotiation failed on the host key algorithm, judging by the algorithm names.
 func noCommonHostKey(e *ssh.AlgorithmNegotiationError) bool {
 	return slices.ContainsFunc(e.RequestedAlgorithms, func(a string) bool {
 		return strings.HasPrefix(a, "ssh-") || strings.HasPrefix(a, "rsa-") || strings.HasPrefix(a, "ecdsa-")
@@ -119,15 +123,16 @@ type attempt struct {
 	hop        *hop
 	known      *hostKeyVerifier
 	ids        *identities
-	algorithms []string
+	algorithms []string // the host key algorithms to offer
 
-	dialed     bool
-	trusted    bool
+	dialed     bool          // the TCP connection was established
+	trusted    bool          // the host key was accepted
 	hostKey    ssh.PublicKey // the key that the server presented last
 	hostKeyErr error         // why the host key was refused
 	banner     string        // the first line from the server
 }
 
+// run dials the hop and performs the SSH handshake, including authentication.
 func (a *attempt) run(ctx context.Context, dial dialer) (*ssh.Client, *wire, error) {
 	a.hop.notify(Dialing)
 	raw, err := dial(ctx, "tcp", a.hop.addr())

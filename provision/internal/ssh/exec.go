@@ -12,6 +12,10 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
+// This file runs commands on a host: it limits concurrent sessions and run time, stops canceled commands, and
+// classifies failures.
+
+// defaultLimit is the time limit of a command that sets none.
 const defaultLimit = time.Minute
 
 // task is a command with its execution options and its redacted text for messages.
@@ -28,6 +32,7 @@ type task struct {
 
 func (c *Conn) task(cmd host.Cmd) task { return task{Cmd: cmd, text: c.redact(cmd, cmd.String())} }
 
+// redact removes the sudo password and the command's secrets from s.
 func (c *Conn) redact(cmd host.Cmd, s string) string {
 	if c.password != "" {
 		s = strings.ReplaceAll(s, c.password, "***")
@@ -45,6 +50,7 @@ func (w *Writer) Run(ctx context.Context, cmd host.Cmd) (host.Result, error) {
 	return w.change(ctx, w.task(cmd))
 }
 
+// run is like exec, but turns an exit code other than 0 into a *host.ExitError.
 func (c *Conn) run(ctx context.Context, t task) (host.Result, error) {
 	res, err := c.exec(ctx, t)
 	if err == nil && res.Exit != 0 {
@@ -107,7 +113,7 @@ func (c *Conn) execWithTimeout(ctx context.Context, t task, moved *traffic) (hos
 		p.abort()
 		return host.Result{}, c.unreachable(op, c.stopRemote(ctx, p, t))
 	}
-	if errors.Is(err, errMaxSessions) {
+	if errors.Is(err, errMaxSessions) { // sshd refused the session: retry on an additional connection
 		var res host.Result
 		err = c.withOverflow(ctx, op, func(other *Conn) (err error) {
 			res, err = other.execWithTimeout(ctx, t, moved)
@@ -156,7 +162,7 @@ func (c *Conn) outcome(p *process, t task, op string, err error) (host.Result, e
 			res.Stderr = fmt.Appendf(res.Stderr, "\nkilled by signal %s", s)
 		}
 	}
-	if p.out.started {
+	if p.out.started { // the wrapper script printed its marker, so the command itself ran
 		return res, nil
 	}
 	return host.Result{}, c.startError(c.redact(t.Cmd, strings.TrimSpace(p.err.withoutPrompts()+"\n"+p.out.text.String())), res.Exit)

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// expander replaces ~ and ssh_config's percent tokens in a file's name. Tokens
-// it does not know stay as they are and end in "no such file".
+// expander returns a function that replaces ~ and ssh_config's percent tokens, such as %h, in a file name. Unknown
+// tokens are left in place, so opening the file later fails with "no such file".
 func expander(home string, tokens map[byte]string) func(string) string {
 	return func(s string) string {
 		if s == "~" || strings.HasPrefix(s, "~/") {

@@ -9,8 +9,9 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// Fence configures fencing for the fleet lock. A change is only sent while the lock is held, and the host rejects it if it has
-// seen a higher epoch. The zero Fence disables fencing.
+// Fence configures fencing for the fleet lock, which lets only one drover run at a time change a cluster. Each new
+// holder of the lock gets a higher number, its epoch. A change is only sent while the lock is held, and the host
+// rejects it if it has seen a higher epoch. The zero Fence disables fencing.
 type Fence struct {
 	Epoch uint64 // the fencing token; 0 for hosts that store none, such as a BIG-IP
 	Dir   string // where hosts keep the highest epoch
@@ -63,10 +64,10 @@ exec "$@"`
 // fencedPrefix starts the message with which the fencing script rejects a command.
 const fencedPrefix = "drover-outrun: "
 
-// FencedError means that a host rejected a change because a later holder of the fleet lock has changed it.
+// FencedError means that a host rejected a change because a later holder of the fleet lock has changed the host.
 type FencedError struct {
 	Host             string
-	Epoch, HostEpoch uint64
+	Epoch, HostEpoch uint64 // this run's epoch, and the higher one that the host has seen
 }
 
 func (e *FencedError) Error() string {
@@ -96,6 +97,7 @@ func (w *Writer) change(ctx context.Context, t task) (host.Result, error) {
 	return res, err
 }
 
+// argv returns the prefix that runs a command under fencingScript, with the epoch in its environment.
 func (f *Fence) argv() []string {
 	epoch := strconv.FormatUint(f.Epoch, 10)
 	return []string{"env", "DROVER_EPOCH=" + f.Dir + "/" + epoch + ".", "sh", "-c", fencingScript, "drover-guard", f.Dir, epoch}

@@ -20,6 +20,7 @@ type Files struct {
 	signers map[string]signer
 }
 
+// text is the cached result of reading a file.
 type text struct {
 	content []byte
 	err     error
@@ -37,11 +38,13 @@ type globbed struct {
 	err   error
 }
 
+// known is the cached result of parsing a list of known_hosts files.
 type known struct {
 	keys *knownKeys
 	err  error
 }
 
+// signer is the cached result of parsing a private key.
 type signer struct {
 	ssh.Signer
 	err error

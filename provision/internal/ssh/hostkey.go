@@ -13,12 +13,13 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// hostKeyVerifier verifies one host's key against the pinned key, known_hosts and the attestation.
+// hostKeyVerifier verifies one host's key. If the inventory pins a key, only that key is accepted. Otherwise the
+// key is checked against known_hosts and the attestation: the host's keys according to a source such as PuppetDB.
 type hostKeyVerifier struct {
-	hop         *hop
-	all         *knownKeys
-	keys        []knownKey
-	authorities []knownKey
+	hop         *hop       // the host and its connection settings
+	all         *knownKeys // all known_hosts entries, for looking up @revoked keys
+	keys        []knownKey // the pinned key, or this host's keys in known_hosts
+	authorities []knownKey // the @cert-authority entries for this host
 	attested    attested
 }
 
@@ -50,7 +51,7 @@ var certificateAlgorithms = []string{
 	ssh.CertAlgoRSASHA512v01, ssh.CertAlgoRSASHA256v01,
 }
 
-// plainAlgorithms are those of keys without a certificate.
+// plainAlgorithms lists the algorithms of host keys without a certificate.
 var plainAlgorithms = []string{
 	ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256,
 }
@@ -114,7 +115,7 @@ func (t *hostKeyVerifier) check(_ string, _ net.Addr, key ssh.PublicKey) error {
 			return t.checkAttestation(plain)
 		}
 	}
-	if len(t.keys) == 0 && t.attested.has(plain) {
+	if len(t.keys) == 0 && t.attested.has(plain) { // the attestation suffices for a host not in known_hosts
 		return nil
 	}
 	if certErr != nil {
@@ -123,6 +124,8 @@ func (t *hostKeyVerifier) check(_ string, _ net.Addr, key ssh.PublicKey) error {
 	return t.mismatch(key)
 }
 
+// checkCertificate returns an error unless cert is a valid host certificate for one of the host's names, signed by
+// a @cert-authority for the host.
 func (t *hostKeyVerifier) checkCertificate(cert *ssh.Certificate) error {
 	checker := ssh.CertChecker{
 		IsHostAuthority: func(k ssh.PublicKey, _ string) bool {

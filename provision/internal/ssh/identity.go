@@ -13,7 +13,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// identities holds the keys to try at one hop, and notes for the error message if none is accepted.
+// identities holds the user keys to try at one hop (a target host or a jump host), and notes for the error message
+// if none is accepted.
 type identities struct {
 	signers []ssh.Signer
 	asked   int // how many signers were offered to the host
@@ -103,6 +104,7 @@ func findIdentities(ctx context.Context, h *hop, o Options) (*identities, error)
 	return ids, nil
 }
 
+// askAgent returns the keys that ssh-agent holds. A failure is only noted, because identity files may still work.
 func (i *identities) askAgent(ctx context.Context, socket string) []ssh.Signer {
 	if socket == "" || socket == "none" {
 		i.note("no ssh-agent")
@@ -126,8 +128,8 @@ func (i *identities) askAgent(ctx context.Context, socket string) []ssh.Signer {
 	return signers
 }
 
-// load reads an identity file. For an encrypted key it uses the agent if possible, and otherwise defers decryption until a host
-// accepts the key.
+// load reads an identity file. For an encrypted key it uses the agent if possible, and otherwise defers decryption
+// until a host accepts the key. held lists the agent's keys.
 func (i *identities) load(file string, held []ssh.Signer, o Options) ([]ssh.Signer, error) {
 	text, err := o.Files.read(file)
 	if err != nil {
@@ -188,6 +190,7 @@ func byAgent(file string, held []ssh.Signer, o Options, err error) ([]ssh.Signer
 	return nil, err
 }
 
+// readPublic returns the public key or certificate in a file, or nil if there is none.
 func readPublic(file string, o Options) ssh.PublicKey {
 	text, err := o.Files.read(file)
 	if err != nil {
@@ -209,6 +212,7 @@ func findSigner(signers []ssh.Signer, key ssh.PublicKey) ssh.Signer {
 	return nil
 }
 
+// distinct concatenates the lists, and keeps only the first signer for each public key.
 func distinct(lists ...[]ssh.Signer) []ssh.Signer {
 	var all []ssh.Signer
 	for _, l := range lists {

@@ -10,7 +10,7 @@ import (
 // limits how many it accepts at once. The zero value is ready.
 type Jumps struct {
 	mu     sync.Mutex
-	open   map[string]*jump
+	open   map[string]*jump // by hop.cacheKey
 	closed bool
 }
 
@@ -21,7 +21,7 @@ type jump struct {
 	err   error
 }
 
-// through returns the transport to hosts behind h.
+// through returns a transport that dials through the jump host h.
 func (j *Jumps) through(h *hop, o Options) transport {
 	return func(ctx context.Context) (dialer, error) {
 		l, err := j.link(ctx, h, o)
@@ -32,6 +32,8 @@ func (j *Jumps) through(h *hop, o Options) transport {
 	}
 }
 
+// link returns the shared connection to the jump host h. The first caller dials, and the others wait for its
+// result.
 func (j *Jumps) link(ctx context.Context, h *hop, o Options) (*link, error) {
 	for {
 		j.mu.Lock()
@@ -63,8 +65,8 @@ func (j *Jumps) link(ctx context.Context, h *hop, o Options) (*link, error) {
 	}
 }
 
-// start connects, and forgets the connection when it failed or ends, so that the
-// next caller makes a new one.
+// start connects to the jump host. If that fails, or when the connection ends, it removes the entry from j.open, so
+// that the next caller dials again.
 func (j *Jumps) start(ctx context.Context, h *hop, o Options, one *jump) {
 	one.link, one.err = connect(ctx, h, o, j.before(h, o))
 	close(one.ready)
@@ -73,7 +75,7 @@ func (j *Jumps) start(ctx context.Context, h *hop, o Options, one *jump) {
 		return
 	}
 	j.mu.Lock()
-	late := j.closed
+	late := j.closed // Close was called during the dial, and may have missed this connection
 	j.mu.Unlock()
 	if late {
 		one.link.Close()
@@ -84,6 +86,7 @@ func (j *Jumps) start(ctx context.Context, h *hop, o Options, one *jump) {
 	}()
 }
 
+// before returns the transport that reaches h: plain TCP, or a tunnel through its jump host h.via.
 func (j *Jumps) before(h *hop, o Options) transport {
 	if h.via == nil {
 		return direct
@@ -99,7 +102,7 @@ func (j *Jumps) forget(h *hop, one *jump) {
 	}
 }
 
-// Close closes the connections to the jump hosts, and with them all through them.
+// Close closes the connections to the jump hosts, which also ends all connections tunneled through them.
 func (j *Jumps) Close() error {
 	j.mu.Lock()
 	j.closed = true

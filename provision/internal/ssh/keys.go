@@ -64,6 +64,7 @@ func (k *Keys) decrypt(ctx context.Context, key *encryptedKey, ask func(context.
 	signer, err := key.decrypt(ctx, ask)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	// A failure is cached, unless the caller was canceled: then the next caller may prompt again.
 	if f.signer = signer; ctx.Err() == nil {
 		f.err = err
 	}
@@ -79,17 +80,18 @@ type encryptedKey struct {
 	wanted func(*encryptedKey)
 }
 
+// errLocked aborts the handshake when a host accepts a key that is still encrypted.
 var errLocked = errors.New("its passphrase was not asked for yet")
 
 // PublicKey returns the key to offer to the host.
 func (s *encryptedKey) PublicKey() ssh.PublicKey { return s.public }
 
-// Sign fails.
+// Sign always fails, like SignWithAlgorithm.
 func (s *encryptedKey) Sign(rand io.Reader, data []byte) (*ssh.Signature, error) {
 	return s.SignWithAlgorithm(rand, data, "")
 }
 
-// SignWithAlgorithm fails.
+// SignWithAlgorithm reports through wanted that the host has accepted the key, and returns errLocked.
 func (s *encryptedKey) SignWithAlgorithm(io.Reader, []byte, string) (*ssh.Signature, error) {
 	s.wanted(s)
 	return nil, errLocked

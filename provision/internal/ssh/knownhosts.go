@@ -19,8 +19,8 @@ type knownKey struct {
 	marker string // "", cert-authority or revoked
 	hosts  []string
 	key    ssh.PublicKey
-	where  string // file:line
-	hashed *hashedName
+	where  string      // file:line
+	hashed *hashedName // nil unless the host name is hashed
 }
 
 // knownKeys holds the entries of known_hosts files.
@@ -166,6 +166,7 @@ func parseHash(hosts []string) *hashedName {
 	copy(h.inner[:], salt)
 	copy(h.outer[:], salt)
 	copy(h.sum[:], sum)
+	// Apply HMAC's inner and outer pads (RFC 2104).
 	for i := range h.inner {
 		h.inner[i] ^= 0x36
 		h.outer[i] ^= 0x5c
@@ -183,8 +184,8 @@ func (h *hashedName) is(name string) bool {
 	return sha1.Sum(append(append(buf[:0], h.outer[:]...), inner[:]...)) == h.sum
 }
 
-// keyNames are the names, in known_hosts' form, under which a host's key may be
-// recorded: its HostKeyAlias alone, else the given ones in their order.
+// keyNames returns the names to look up in known_hosts for a host. If alias (HostKeyAlias in ssh_config) is set, it
+// is the only one. Otherwise they are the given names, written as [name]:port unless the port is 22.
 func keyNames(alias string, port int, names ...string) []string {
 	if alias != "" {
 		return []string{strings.ToLower(alias)}
@@ -205,6 +206,7 @@ func keyNames(alias string, port int, names ...string) []string {
 	return all
 }
 
+// withoutPort turns known_hosts' form [name]:port into name.
 func withoutPort(name string) string {
 	if n, _, ok := strings.Cut(name, "]:"); ok {
 		return knownhosts.Normalize(n + "]")

@@ -13,13 +13,13 @@ import (
 // link is an authenticated SSH connection that records why it ended.
 type link struct {
 	*ssh.Client
-	wire    *wire
+	wire    *wire         // the underlying network connection, with byte counters
 	hostKey ssh.PublicKey // the verified host key
-	done    chan struct{} // closed when it has ended
+	done    chan struct{} // closed when the connection has ended
 	used    atomic.Int64  // sessions opened or being opened
 
 	mu    sync.Mutex
-	cause error
+	cause error // why the connection ended
 }
 
 func newLink(c *ssh.Client, w *wire, key ssh.PublicKey, o Options) *link {
@@ -77,7 +77,7 @@ func (l *link) session() (*ssh.Session, error) {
 func (l *link) keepAlive(every time.Duration, count int) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	var waiting atomic.Bool
+	var waiting atomic.Bool // a keepalive request is still unanswered
 	seen, silent := l.wire.received.Load(), 0
 	for {
 		select {

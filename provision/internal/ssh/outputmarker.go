@@ -14,8 +14,8 @@ type markedOutput struct {
 	marker   string // with its newline
 	prompt   string // sudo's password prompt; empty for passwordless sudo
 	text     bytes.Buffer
-	started  bool
-	prompts  int
+	started  bool          // the marker has arrived
+	prompts  int           // password prompts seen so far
 	scanned  int           // bytes of text already searched for prompts
 	received *atomic.Int64 // if set, counts received bytes
 

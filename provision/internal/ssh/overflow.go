@@ -5,8 +5,9 @@ import (
 	"fmt"
 )
 
-// withOverflow runs do on an additional connection to the host, after sshd refused another session on this one (MaxSessions).
-// Waiting for a free session could deadlock: an upload needs two at once, and renewing the fleet lock needs one.
+// withOverflow runs do on an additional connection to the host, after sshd refused another session on this one
+// (MaxSessions). Waiting for a free session could deadlock: an upload needs two at once, and renewing the lock that
+// keeps other drover runs out needs one. op describes the operation for error messages.
 func (c *Conn) withOverflow(ctx context.Context, op string, do func(*Conn) error) error {
 	other, err := c.overflowConn(ctx)
 	if err != nil {
@@ -15,7 +16,8 @@ func (c *Conn) withOverflow(ctx context.Context, op string, do func(*Conn) error
 	return do(other)
 }
 
-// overflowConn returns the overflow connection. It dials on first use, and again if the connection broke.
+// overflowConn returns the additional connection. It dials on first use, and again if the connection broke. The
+// channel c.overflow stores the connection and also acts as its mutex.
 func (c *Conn) overflowConn(ctx context.Context) (*Conn, error) {
 	var other *Conn
 	select {

@@ -22,7 +22,7 @@ func matchList(patterns []string, s string) bool {
 func matchOne(pattern, s string) bool {
 	pattern, s = strings.ToLower(pattern), strings.ToLower(s)
 	p, i := 0, 0
-	star, from := -1, 0
+	star, from := -1, 0 // the position of the last `*` in pattern, and where its match ends in s
 	for i < len(s) {
 		switch {
 		case p < len(pattern) && pattern[p] == '*':
@@ -31,7 +31,7 @@ func matchOne(pattern, s string) bool {
 		case p < len(pattern) && (pattern[p] == '?' || pattern[p] == s[i]):
 			p++
 			i++
-		case star >= 0: // let the last star take one more
+		case star >= 0: // backtrack: let the last `*` match one more byte
 			from++
 			p, i = star+1, from
 		default:

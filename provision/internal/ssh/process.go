@@ -13,16 +13,17 @@ import (
 // sudoLimit is how long sudo may take to check a password, including LDAP and the delay after a wrong one.
 const sudoLimit = 30 * time.Second
 
-// process is a running remote command.
+// process is a running remote command. The command is wrapped in a script that prints a random line, the marker,
+// once sudo has succeeded. The channels are closed when their event occurs.
 type process struct {
 	invocation
-	password string
+	password string // for sudo; empty if none is needed
 	stdin    io.Reader
 	out, err markedOutput
-	asked    chan struct{} // sudo wants the password
-	started  chan struct{} // root has printed the marker
-	refused  chan struct{} // sudo asks a second time
-	ended    chan struct{}
+	asked    chan struct{}   // sudo wants the password
+	started  chan struct{}   // the marker has arrived on stdout
+	refused  chan struct{}   // sudo asks a second time: the password was wrong
+	ended    chan struct{}   // the session has ended
 	sendErr  error           // the error from reading stdin; valid after run
 	hold     <-chan struct{} // if set, stdin stays open until this is closed
 	moved    *traffic
@@ -107,6 +108,7 @@ func (p *process) authenticate(in io.Writer) bool {
 				return false
 			}
 		case <-p.started:
+			// The wrapper script discards stdin up to this line, so an unread password never reaches the command.
 			_, err := io.WriteString(in, p.marker+"\n")
 			return err == nil
 		case <-p.refused: // sudo exits when stdin is closed

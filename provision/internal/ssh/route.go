@@ -10,6 +10,9 @@ import (
 	"strings"
 )
 
+// This file works out how to reach a host: its address, user, key files and jump hosts. The inventory takes
+// precedence over ssh_config, except that a HostName overrides the address.
+
 // hop is an SSH server, either the target or a jump host, with its resolved connection settings.
 type hop struct {
 	Target                  // Name, User, Port and Address are resolved
@@ -44,6 +47,7 @@ func route(t Target, o Options) (*hop, error) {
 	return resolve(t, o, 0)
 }
 
+// resolve returns the hop for a target or a jump host. depth counts nested ProxyJump settings, to stop a loop.
 func resolve(t Target, o Options, depth int) (*hop, error) {
 	if depth > 8 {
 		return nil, errors.New("ProxyJump: more than 8 jump hosts in a row, or a loop")
@@ -83,7 +87,8 @@ func resolve(t Target, o Options, depth int) (*hop, error) {
 	return h, nil
 }
 
-// configFor reads ssh_config for the alias an operator would type.
+// configFor evaluates ssh_config for a target, and returns the alias that it used: the target's name if a block
+// other than `Host *` names it, and otherwise its address.
 func configFor(t Target, o Options) (*configReader, string, error) {
 	conf, err := readConfig(o, t.Name)
 	if err != nil || conf.named || t.Address == t.Name {
@@ -93,6 +98,7 @@ func configFor(t Target, o Options) (*configReader, string, error) {
 	return conf, t.Address, err
 }
 
+// resolveFiles sets the hop's known_hosts files, identity files and ssh-agent socket.
 func (h *hop) resolveFiles(conf *configReader, expand func(string) string, o Options) {
 	known := conf.values["userknownhostsfile"]
 	if known == nil {

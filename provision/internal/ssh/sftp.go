@@ -21,10 +21,11 @@ const inFlight = 64
 type transfer struct {
 	canceler
 	moved atomic.Int64 // bytes of the session in both directions
-	from  source       // its error is valid after run
+	from  source       // the content to upload; from.err is valid after run
 }
 
-// send creates a file as the login user. It times out only when the transfer stalls, so that slow links work.
+// send uploads content over SFTP to a new file at path, as the login user. It times out only when the transfer
+// stalls, so that slow links work. op describes the operation for error messages.
 func (c *Conn) send(ctx context.Context, op, path string, content host.Content) (err error) {
 	begin := time.Now()
 	t := &transfer{from: source{Reader: io.NewSectionReader(content, 0, content.Size)}}
@@ -86,6 +87,7 @@ type noSFTP struct{ error }
 
 func (e noSFTP) Unwrap() error { return e.error }
 
+// run opens an SFTP session and writes the file, which must not exist yet.
 func (t *transfer) run(l *link, path string) error {
 	s, err := l.session()
 	if err != nil {

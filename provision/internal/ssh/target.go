@@ -10,7 +10,7 @@ import (
 // Become is the method of becoming root on a host.
 type Become string
 
-// BecomeNone means that the SSH user is root.
+// The methods. BecomeNone means that the SSH user is root, and BecomeSudo that commands run through sudo.
 const (
 	BecomeNone Become = "none"
 	BecomeSudo Become = "sudo"
@@ -25,9 +25,9 @@ type Target struct {
 	User         string
 	Port         int
 	Become       Become // "" is BecomeNone
-	Jump         string // ProxyJump's form; "none" overrides ssh_config
+	Jump         string // jump hosts in ProxyJump syntax; "none" overrides ssh_config
 	IdentityFile string // must be readable, unlike those of ssh_config
-	KnownHosts   string // a file; ssh_config's and ssh's own files when empty
+	KnownHosts   string // a known_hosts file; if empty, those from ssh_config or ssh's defaults
 	HostKey      string // pinned: "ssh-ed25519 AAAA…"; then no known_hosts is read
 
 	// SudoPassword gives sudo's password; nil means that sudo must not ask. It is sent when
@@ -40,7 +40,7 @@ type Target struct {
 	Watch func(Phase)
 }
 
-// Phase says what a connection is waiting for.
+// Phase says what a connection attempt is waiting for. It is reported to Target.Watch.
 type Phase int
 
 // The phases.

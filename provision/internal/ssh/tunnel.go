@@ -12,8 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-// DialContext connects to an address as the host sees it, through the
-// connection: a net.Conn for HTTP and gRPC clients.
+// DialContext opens a TCP connection from the host to addr by SSH port forwarding, for HTTP and gRPC clients.
 func (c *Conn) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	remote, err := c.link.DialContext(ctx, network, addr)
 	op := fmt.Sprintf("opening a tunnel to %s", addr)
@@ -26,6 +25,7 @@ func (c *Conn) DialContext(ctx context.Context, network, addr string) (net.Conn,
 		if !err.Forbidden {
 			return nil, c.unreachable(op, err)
 		}
+		// sshd forbids forwarding. Lost makes callers stop retrying, because waiting does not change that.
 		return nil, &host.UnreachableError{Host: c.hop.Name, Op: op, Err: err, Lost: true,
 			Fix: fmt.Sprintf("write `AllowTcpForwarding local` into its sshd_config, at least for %s, and reload sshd", c.hop.User)}
 	case c.link.err() != nil:
@@ -36,9 +36,8 @@ func (c *Conn) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	return nil, c.unreachable(op, err)
 }
 
-// tunnel is one end of a pipe whose other end is copied to and from the far
-// side. The pipe is what gives it deadlines, which SSH channels do not have and
-// clients rely on.
+// tunnel is a forwarded connection that supports deadlines. Clients rely on deadlines and SSH channels have none,
+// so the client gets one end of a net.Pipe, and the other end is copied to and from the SSH channel.
 type tunnel struct {
 	net.Conn
 	addr tunnelAddr

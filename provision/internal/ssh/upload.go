@@ -79,6 +79,8 @@ func (w *Writer) Upload(ctx context.Context, path string, content host.Content, 
 
 // withStagingDir calls use with a staging directory that the login user can write to. The directory is always removed afterwards.
 func (w *Writer) withStagingDir(ctx context.Context, path string, use func(dir string) error) error {
+	// stageScript keeps running while the directory is in use. made receives the directory's path. Closing over
+	// closes the script's stdin, so that it removes the directory. ended receives the script's result.
 	made, over, ended := make(chan string, 1), make(chan struct{}), make(chan error, 1)
 	keeper := task{
 		Cmd:  host.Cmd{Argv: []string{"sh", "-c", stageScript, "drover-stage", path, w.hop.User}, Limit: stageLimit},

@@ -9,16 +9,16 @@ import (
 // Stats counts the traffic and commands of a connection.
 type Stats struct {
 	Sent, Received int64 // bytes on the wire, encrypted
-	Execs          int64
+	Execs          int64 // commands sent
 }
 
 // wire is a net.Conn that counts bytes and records I/O errors. It detects a broken connection before the SSH sessions on it do.
 type wire struct {
 	net.Conn
 	sent, received atomic.Int64
-	broken         atomic.Bool
-	onRead         func() // called whenever data arrives; may be nil
-	greeting       []byte // the start of the server's output
+	broken         atomic.Bool // a read or write has failed, or the connection was closed
+	onRead         func()      // called whenever data arrives; may be nil
+	greeting       []byte      // the server's first line: its SSH version, or why it refuses the connection
 }
 
 func (w *wire) Read(b []byte) (int, error) {

@@ -65,7 +65,8 @@ func (w *Writer) WriteFiles(ctx context.Context, files []host.File) error {
 	return err
 }
 
-// WriteFilesThen replaces several files and runs a probe script in the same command.
+// WriteFilesThen replaces several files and then runs probe, a read-only script that reports the host's state.
+// Doing both in one command saves a round trip. It returns the command's stdout.
 func (w *Writer) WriteFilesThen(ctx context.Context, files []host.File, probe string) ([]byte, error) {
 	return w.writeFiles(ctx, files, writeFiles+"\n"+host.Then(probe))
 }

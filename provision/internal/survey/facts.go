@@ -74,8 +74,8 @@ type Storage struct {
 
 // Software describes the host's programs, kernel features and systemd units.
 type Software struct {
-	Commands     map[string]bool   `json:"commands"`
-	MissingFiles []string          `json:"lacks,omitempty"` // those of Scope.Files that are missing
+	Commands     map[string]bool   `json:"commands"`        // whether each requested program is installed
+	MissingFiles []string          `json:"lacks,omitempty"` // required files (Scope.Files) that are missing
 	Features     map[string]Answer `json:"kernel_features"`
 	Cgroup       int               `json:"cgroup_version"`
 
@@ -154,7 +154,7 @@ type Disk struct {
 	InodesFree int64  `json:"inodes_free"`
 }
 
-// Answer is yes, no or unknown.
+// Answer says whether the kernel has a feature: yes, no or unknown.
 type Answer string
 
 // The answers.
@@ -177,8 +177,8 @@ type Unit struct {
 	Name     string `json:"name"`
 	Active   string `json:"active"`
 	Enabled  string `json:"enabled,omitempty"`
-	Fragment string `json:"fragment,omitempty"`
-	Ours     bool   `json:"ours"` // drover installed or started it
+	Fragment string `json:"fragment,omitempty"` // the path of the unit file
+	Ours     bool   `json:"ours"`               // drover installed or started it
 }
 
 // Leftovers lists the files of any Kubernetes installation on the host, whether drover's or not.

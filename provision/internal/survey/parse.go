@@ -15,6 +15,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
+// This file parses the output of survey.sh, the read-only script that gathers facts on a host. The output consists
+// of named sections.
+
 // sections returns the names of the output sections that the survey script, survey.sh, always prints.
 func sections() []string {
 	return []string{
@@ -26,11 +29,12 @@ func sections() []string {
 // parser builds Facts from the script's output.
 type parser struct {
 	Facts
-	begin, finish time.Time
-	ours          map[string]bool
+	begin, finish time.Time       // the host's clock at the start and the end of the script
+	ours          map[string]bool // the systemd units that drover installed or started
 }
 
-// parse reads a survey's output.
+// parse converts the script's output to Facts. sent and received are the local times before and after the script
+// ran; they are used to estimate the host's clock offset.
 func parse(res host.Result, sent, received time.Time) (Facts, error) {
 	out, err := res.Output(marker, sections()...)
 	if err != nil {
@@ -79,7 +83,7 @@ func (p *parser) section(name, body string) (err error) {
 		return eachLine(body, p.address)
 	case "routes":
 		return eachLine(body, p.route)
-	case "networkend":
+	case "networkend": // printed only if the interfaces and routes could be listed
 		p.NetworkSeen = true
 	case "resolv":
 		p.resolv(body)
@@ -114,9 +118,9 @@ func (p *parser) section(name, body string) (err error) {
 		}
 	case "units":
 		p.units(body)
-	case "left":
+	case "left": // leftovers of any Kubernetes installation
 		return eachLine(body, p.left)
-	case "drove":
+	case "drove": // traces of earlier drover runs
 		for _, word := range strings.Fields(body) {
 			p.Drover.Member = p.Drover.Member || word == "member"
 			p.Drover.Etcd = p.Drover.Etcd || word == "etcd"
@@ -195,6 +199,8 @@ func (p *parser) disk(line string) error {
 	return nil
 }
 
+// units parses the output of `systemctl show`, one block per unit. If systemctl fails, survey.sh prints the error
+// under the key Silent.
 func (p *parser) units(body string) {
 	for _, block := range strings.Split(body, "\n\n") {
 		kv := pairs(block)
@@ -208,7 +214,7 @@ func (p *parser) units(body string) {
 	}
 }
 
-// authorities parses CA certificates. It skips invalid ones, which apply replaces.
+// authorities parses CA certificates. It skips invalid ones, which `drover apply` replaces.
 func (p *parser) authorities(text []byte) {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if d, err := pki.Describe(pem.EncodeToMemory(block)); err == nil {
@@ -217,6 +223,7 @@ func (p *parser) authorities(text []byte) {
 	}
 }
 
+// left parses one leftover of a Kubernetes installation: its kind, followed by a file name except for etcd.
 func (p *parser) left(line string) error {
 	kind, name, _ := strings.Cut(line, " ")
 	switch kind {

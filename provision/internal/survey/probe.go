@@ -11,6 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
+// This file builds and runs the survey: one read-only shell script that gathers general facts about a host.
+
 //go:embed survey.sh
 var script string
 

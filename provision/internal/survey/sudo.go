@@ -13,6 +13,9 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
+// This file finds out whether sudo on a host logs the input or output of commands. drover transfers private keys
+// over stdin and stdout, so they would end up in such a log.
+
 //go:embed sudo.sh
 var sudoScript string
 
@@ -98,7 +101,8 @@ func settings(logs map[string]bool, text string, forAll bool) {
 	}
 }
 
-// SudoFix returns instructions for disabling the given logging settings for a user.
+// SudoFix returns instructions for disabling the given logging settings for a user. Uppercase names are tags on a
+// sudoers rule; lowercase names are Defaults options.
 func SudoFix(login string, logs []string) string {
 	if slices.ContainsFunc(logs, func(name string) bool { return strings.ToUpper(name) == name }) {
 		return fmt.Sprintf("in its sudoers, put NOLOG_INPUT: and NOLOG_OUTPUT: before the command that %s may run", login)

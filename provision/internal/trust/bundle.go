@@ -13,13 +13,14 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
-// Bundle holds a cluster's CAs and shared keys. For read-only runs it holds only the CA certificates and the digests of the keys.
+// Bundle holds the secrets that a cluster's masters share: the CAs, the service account signing key and the
+// encryption key for Secrets. For read-only runs it holds only the CA certificates and the digests of the keys.
 // Printing it reveals nothing.
 type Bundle struct {
 	authorities map[pki.CAName]pki.Authority
-	shared      map[string][]byte // by path on a master
-	digests     map[string]string // by path, from the masters' digest list (see Seal); only set without keys
-	signed      map[pki.CAName]clientCert
+	shared      map[string][]byte         // file contents, by path on a master
+	digests     map[string]string         // by path, from a master's checksum file; only set without keys
+	signed      map[pki.CAName]clientCert // client certificates that a master signed; only set without keys
 }
 
 // caValidity is the lifetime of a CA. It is long because rotating a CA affects every component.
@@ -91,6 +92,7 @@ func Script() string {
 	return script.String()
 }
 
+// marker starts each section header in the output of the scripts that read the bundle.
 const marker = "@@drover-bundle@@ "
 
 // printFile returns the script lines that print a file as a section. The section is empty if the file does not exist.

@@ -22,8 +22,8 @@ var clientCerts = []struct {
 // Request asks a master for what a read-only run needs: the CA certificates, the digests of the keys, and signatures for drover's
 // client certificates. No key leaves the master.
 type Request struct {
-	drafts map[pki.CAName]pki.Draft
-	until  time.Time
+	drafts map[pki.CAName]pki.Draft // the unsigned client certificates, by the CA that is to sign each
+	until  time.Time                // when they expire
 }
 
 // NewRequest creates drover's client certificates, still unsigned.
@@ -76,6 +76,7 @@ func publicFiles() []pki.File {
 	return append(files, Seal())
 }
 
+// signature returns the name of the output section that holds the signature made with a CA's key.
 func signature(ca pki.CAName) string { return "signature-of-" + string(ca) }
 
 // Parse parses the output of Script into a bundle without private keys. The keys' digests come from the seal,

@@ -32,19 +32,20 @@ func Scope() facts.Scope {
 
 // component is a part of the cluster whose version the inventory may set.
 type component struct {
-	name    string // its name in an inventory, and in the file
-	version *string
-	written bool
+	name    string  // its name in the inventory and in the versions file
+	version *string // points to its version field in the inventory.Cluster
+	written bool    // the inventory sets the version; otherwise it is drover's default
 	// program is the install directory of a component that runs from binaries on the hosts. Its "current"
 	// symlink names the version in use. It is empty for components that run from images.
 	program string
-	// early is the version assumed for a cluster that has no record of this component's version. Never change
-	// it.
+	// early is the version assumed for a cluster that has no record of this component's version. Never change it:
+	// it describes clusters that already exist.
 	early string
-	// upgraded means that only `drover upgrade` changes the version; apply changes that of others.
+	// upgraded means that only `drover upgrade` changes the version. Otherwise `drover apply` does.
 	upgraded bool
 }
 
+// components lists the versioned components. Writing to a component's version field changes c.
 func components(c *inventory.Cluster) []component {
 	return []component{
 		{name: "kubernetes", version: &c.Kubernetes, written: c.Where.Written("kubernetes"), program: "kubelet", upgraded: true},
@@ -58,8 +59,8 @@ func components(c *inventory.Cluster) []component {
 	}
 }
 
-// Text returns the content of the versions file. A master's membership file contains it too, so that an interrupted bootstrap
-// continues with the same versions.
+// Text returns the content of the versions file. A master's membership file, which records the cluster that it
+// belongs to, contains the same lines, so that an interrupted bootstrap continues with the same versions.
 func Text(c *inventory.Cluster) string {
 	var b strings.Builder
 	for _, part := range components(c) {
@@ -91,6 +92,8 @@ func Keep(c *inventory.Cluster, seen map[string]facts.Snapshot, command Command)
 	var waits []string
 	kept, differs := *c, false
 	for _, part := range components(&kept) {
+		// has is the version that most members run, and other its rival in a tie. old lists the running versions
+		// that differ from the target.
 		has, other := most(members, part)
 		target := *part.version
 		if !part.written {
@@ -104,11 +107,13 @@ func Keep(c *inventory.Cluster, seen map[string]facts.Snapshot, command Command)
 				Summary: fmt.Sprintf("as many hosts have %s %s as have %s, and the inventory does not say which is wanted", part.name, has, other),
 				Fix:     "write it: " + part.example(has),
 			})
+		// Only `drover upgrade` may make this change, so keep the running version.
 		case len(old) > 0 && part.upgraded && !command.Upgrades && (part.name != "kubernetes" || IsPatch(has, target)):
 			waits = append(waits, fmt.Sprintf("%s %s → %s", part.name, strings.Join(old, " and "), target))
 			if other == target { // an upgrade was interrupted: new hosts get the new version
 				has = target
 			}
+		// An image is cluster-wide, so a command for only some hosts keeps the running version.
 		case part.written && part.program == "" && command.SomeHosts && len(old) > 0:
 			problems = append(problems, diag.Problem{
 				Severity: diag.Warning, Code: "version-waits", At: c.Where.Block.Ptr(),
@@ -226,6 +231,7 @@ func most(members []facts.Snapshot, part component) (version, other string) {
 	return all[0], ""
 }
 
+// link returns the path of the program's "current" symlink, whose target is the version in use.
 func (part component) link() string { return resource.OptDir + "/" + part.program + "/current" }
 
 // on returns the version on a member, or "" if it is unknown.

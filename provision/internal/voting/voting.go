@@ -16,6 +16,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file has the plan steps that change etcd's membership when masters join or leave: taking a snapshot first,
+// moving the leadership, and removing a member.
+
 // ChangeLimit is how long to retry a membership change. etcd refuses one until its members have been
 // connected for some seconds.
 const ChangeLimit = time.Minute
@@ -25,9 +28,9 @@ func SnapshotID(master string) plan.ID {
 	return plan.NewID(plan.ClusterHost, "etcd-snapshot", "before "+master)
 }
 
-// Snapshot returns the step that takes an etcd snapshot before a membership change. before names the master
-// that joins or leaves. The predicate but excludes members from storing the snapshot, because they are about
-// to be removed.
+// Snapshot returns the step that takes an etcd snapshot before a membership change. "before" names the master that
+// joins or leaves. Members for which "but" returns true do not store the snapshot, because they are about to be
+// removed. needs are the steps that must be done first.
 func Snapshot(before string, now func() time.Time, but func(etcd.Member) bool, needs ...plan.ID) resource.Step {
 	var taken bool // true once this run has taken it
 	want := plan.State{"snapshot": "verified"}
@@ -72,8 +75,8 @@ func take(ctx context.Context, access *cluster.Client, reached func(string) (hos
 	return snapshot.Taken{}, errors.Join(errs...)
 }
 
-// voters returns the masters with a voting member. The leader comes last, because it has the most
-// work.
+// voters returns the masters whose etcd member votes and answers, except those for which "but" returns true. The
+// leader comes last, because it has the most work.
 func voters(ctx context.Context, access *cluster.Client, but func(etcd.Member) bool) ([]string, error) {
 	s, err := access.EtcdStatus(ctx)
 	if err != nil {
@@ -92,9 +95,9 @@ func voters(ctx context.Context, access *cluster.Client, but func(etcd.Member) b
 	return append(names, last...), nil
 }
 
-// Removal is the removal of a member.
+// Removal describes the removal of an etcd member. Its methods return the steps.
 type Removal struct {
-	ID     plan.ID
+	ID     plan.ID // of the step that Gone returns
 	Member etcd.Member
 	What   string // describes the member in the plan
 	// NotLeaders are members that must not become the leader, because they are removed too.
@@ -129,8 +132,8 @@ func (r Removal) Gone(needs ...plan.ID) resource.Step {
 	}
 }
 
-// MoveLeader moves the leadership away from the member. This avoids an election, which would take
-// seconds.
+// MoveLeader returns the step that moves the leadership away from the member, which runs on the master "name".
+// Stopping a leader instead would cause an election, which takes seconds.
 func (r Removal) MoveLeader(name string, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: plan.NewID(plan.ClusterHost, "etcd-lead", name), Needs: needs, Serial: r.Serial, Want: plan.State{"leads": "no"},
@@ -167,7 +170,8 @@ func RetryUntilDone(ctx context.Context, w resource.Env, what string, limit time
 	}, w.Waiting)
 }
 
-// Member returns the member that matches, as confirmed by the quorum, or nil.
+// Member returns the first etcd member for which "meant" returns true, or nil. The member list is confirmed by a
+// quorum.
 func Member(ctx context.Context, seen resource.Observation, meant func(etcd.Member) bool) (*etcd.Member, error) {
 	members, err := seen.Cluster.EtcdQuorumMembers(ctx)
 	if err != nil {

@@ -73,7 +73,7 @@ func For(ctx context.Context, c Condition, progress func(string)) error {
 			return nil
 		case errors.As(err, &permanent):
 			return fmt.Errorf("waiting for %s: %w", c.What, permanent.err)
-		case host.Lost(err): // a lost connection is not reopened
+		case host.Lost(err): // drover does not reopen a lost SSH connection, so waiting cannot help
 			return fmt.Errorf("waiting for %s: %w", c.What, err)
 		}
 		// A check that was canceled by the limit gives no reason. The previous error is more

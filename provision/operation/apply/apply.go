@@ -10,7 +10,7 @@ import (
 // joining any new masters.
 type Operation struct{}
 
-// Scope returns all hosts.
+// Scope returns the hosts that the operation reads and may change: all of them.
 func (Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	return observed.Whole(c)
 }
@@ -25,10 +25,11 @@ func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 // host.
 type Add struct{ Nodes []string }
 
-// Scope returns the nodes, with the masters and BIG-IPs that they need.
+// Scope returns the new nodes. It includes the masters, which give access to the cluster, and the BIG-IPs, which
+// get the nodes as BGP neighbors.
 func (o Add) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	return observed.Some(c, o.Nodes...)
 }
 
-// Plan returns the desired state of the new nodes.
+// Plan returns the desired state of the new nodes. in.Desired is already limited to the hosts that Scope targets.
 func (Add) Plan(in operation.Input) (*operation.Proposal, error) { return Operation{}.Plan(in) }

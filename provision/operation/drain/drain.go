@@ -16,8 +16,8 @@ type Drain struct {
 // Cordon keeps new pods off nodes.
 type Cordon struct{ Nodes []string }
 
-// Uncordon makes nodes schedulable again. It also restores their service routes, if an interrupted removal
-// has withdrawn them.
+// Uncordon makes nodes schedulable again. It also lets them announce Service addresses over BGP again, if an
+// interrupted `drover node remove` has stopped that.
 type Uncordon struct{ Nodes []string }
 
 // Scope returns the masters, through which the API is reached, and requests that the cluster's pods be listed.
@@ -47,7 +47,9 @@ func (o Drain) Plan(in operation.Input) (*operation.Proposal, error) {
 	p := &operation.Proposal{Problems: o.Options.Check(in.Observed.API.Load, o.Nodes...)}
 	for _, name := range o.Nodes {
 		cordon := removal.Cordon(name, true)
+		// drover does not connect to the nodes here, so only kubelet heartbeats show whether one is running.
 		p.Add(cordon, removal.Drained(name, removal.NoHostCheck, o.Options, cordon.ID))
+		// If the run fails, the goal is used to report the node's state and, depending on IfStuck, to uncordon it.
 		p.Goals = append(p.Goals, removal.Emptying(name, o.Options.IfStuck))
 	}
 	return p, nil

@@ -9,6 +9,9 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
+// This file finds the reasons to refuse a node removal before anything is changed: unreachable hosts, nodes that
+// still run but cannot be reset, and pods or Service routes that would have nowhere to go.
+
 // disruption returns the foreseeable problems with taking the nodes out of service. Each problem names the
 // flag that overrides it, if there is one. room checks that the pods of the live nodes fit elsewhere.
 func (r *removing) disruption(room func(alive []string) diag.Problems) diag.Problems {
@@ -21,6 +24,9 @@ func (r *removing) disruption(room func(alive []string) diag.Problems) diag.Prob
 func (r *removing) unreachable() (out diag.Problems, alive []string) {
 	load := r.in.Observed.API.Load
 	for _, n := range r.p.Leaving {
+		// n.On() names the connection to the machine that leaves. It is n.Name, except in a replacement, where
+		// n.Name refers to the new machine. If drover cannot connect, n.Reached is false and the error is in
+		// r.p.Unreachable. With --unreachable the operator has accepted that error, and it is in r.gone instead.
 		why := r.p.Unreachable[n.On()]
 		if why != nil {
 			out = append(out, diag.Problem{
@@ -28,8 +34,9 @@ func (r *removing) unreachable() (out diag.Problems, alive []string) {
 				Override: "--unreachable", Err: why,
 			})
 		}
+		// A node that sends heartbeats but cannot be reset over SSH is refused, and no flag overrides that.
 		switch running := !n.Reached && load.KubeletAlive(n.Name); {
-		case running && n.Former != nil:
+		case running && n.Former != nil: // Former is set if a new machine takes over the node's name
 			out = append(out, diag.Problem{Summary: previousStillRunning(n)})
 			continue
 		case running && why == nil: // otherwise it was reported as unreachable above
@@ -42,7 +49,8 @@ func (r *removing) unreachable() (out diag.Problems, alive []string) {
 	return out, alive
 }
 
-// stillRunning returns the refusal to remove an unreachable node that still sends heartbeats.
+// stillRunning returns the refusal to remove an unreachable node that still sends heartbeats. why is the connection
+// error, or nil.
 func stillRunning(name string, why error) string {
 	text := fmt.Sprintf("%s is still running: the cluster receives heartbeats from it, and its kubelet, keys and Calico routes would stay in use", name)
 	if why != nil {
@@ -63,6 +71,7 @@ func (r *removing) noRoom(names []string) diag.Problems {
 		text := "by their requests, these pods would find no room: " + listing.Short(missing, 10)
 		out = append(out, diag.Problem{Summary: text, Override: "--without-room"})
 	}
+	// Only workers announce Service routes. n.Ended means that an earlier run has already deleted the Node object.
 	announces := func(n removal.Node) bool { return !n.Master && !n.Ended }
 	if slices.ContainsFunc(r.p.Leaving, announces) && !load.Serves(names...) {
 		out = append(out, diag.Problem{Summary: "no other kube-node is Ready and takes pods, so nothing would announce the services", Override: "--without-room"})

@@ -16,9 +16,12 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// changesAllBalancers reports whether a master is removed from the local API load balancer of every host, so that all
-// hosts are in scope. For a machine that is not in the inventory, only the cluster knows whether it is a
-// master.
+// This file has the parts of a removal that concern masters: the checks that etcd and the API survive it, and the
+// load balancers (an HAProxy on each host) through which hosts reach the API servers.
+
+// changesAllBalancers reports whether a master is removed from the local API load balancer of every host, so that
+// all hosts are in scope. There are no such load balancers if the inventory sets an API endpoint. For a machine
+// that is not in the inventory, only the observed state (known, nil at first) shows whether it is a master.
 func (o Options) changesAllBalancers(c *inventory.Cluster, known *observed.State) bool {
 	named := func(h inventory.Host) bool { return o.has(h.Name) }
 	member := func(m cluster.Member) bool { return m.Master && o.has(m.Name) }
@@ -44,6 +47,7 @@ func (r *removing) remainingMembers() *inventory.Cluster {
 		if h.Role == inventory.RoleMaster {
 			return !slices.Contains(r.in.Observed.Masters, h.Name)
 		}
+		// A worker has joined if it has drover's membership file. An unreachable one is assumed to have joined.
 		return !identity.HasNote(r.in.Observed.Probes[h.Name]) && r.p.Unreachable[h.Name] == nil
 	})
 }
@@ -91,7 +95,8 @@ func (r *removing) checkMasters() error {
 	return r.refuseLeaving(all, status)
 }
 
-// refuseLeaving refuses to remove masters that etcd or the API needs, and warns if an even number remains.
+// refuseLeaving refuses to remove masters that etcd or the API needs, and warns if an even number remains. "all"
+// lists the names of the masters to remove, for messages.
 func (r *removing) refuseLeaving(all string, status etcd.Status) error {
 	var ids []uint64
 	for _, n := range r.p.Leaving {

@@ -20,6 +20,9 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// This file has the operations that remove or replace machines. For each, Scope selects the hosts to read and
+// change, and Plan turns their observed state into steps.
+
 // Options say which machines leave the cluster, and how.
 type Options struct {
 	Names []string
@@ -53,20 +56,21 @@ func (o Options) has(name string) bool { return slices.Contains(o.Names, name) }
 // drop a master.
 func (o Operation) Scope(c *inventory.Cluster, known *observed.State) observed.Scope {
 	s := observed.Some(c, o.Names...)
-	s.Targets = nil
+	s.Targets = nil // no host is reconciled with the inventory
 	if o.changesAllBalancers(c, known) {
 		s.Hosts = observed.AllHosts(c)
 	}
 	return o.leaving(s)
 }
 
-// Scope returns all hosts.
+// Scope returns all hosts. Those that stay are reconciled with the inventory.
 func (o Prune) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	s := observed.Whole(c)
 	maps.DeleteFunc(s.Targets, func(name string, _ bool) bool { return o.has(name) })
 	return o.leaving(s)
 }
 
+// leaving adds the machines to remove and the operator's flags to a scope, and requests that pods be listed.
 func (o Options) leaving(s observed.Scope) observed.Scope {
 	s.Leaving, s.Dead, s.WithoutRoom, s.Workloads = o.Names, o.Unreachable, o.WithoutRoom, true
 	return s
@@ -96,6 +100,7 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	r.p.Problems = r.disruption(func([]string) diag.Problems { return r.noRoom(o.Names) })
 	steps := r.steps()
 	if o.changesAllBalancers(in.Cluster, in.Observed) {
+		// Render the load balancers of the remaining hosts. Away excludes the unreachable ones.
 		d := r.in.Desired.Inputs
 		d.Cluster, d.Away = r.staying, func(name string) bool { return in.Unreachable[name] != nil }
 		lists, err := desired.Balancers(d)
@@ -146,9 +151,9 @@ func (ReplaceMaster) Plan(in operation.Input) (*operation.Proposal, error) {
 type removing struct {
 	Options
 	in      operation.Input
-	p       *operation.Proposal
-	staying *inventory.Cluster // the hosts whose API load balancers may change
-	gone    map[string]error   // connection errors of the hosts that are removed with --unreachable
+	p       *operation.Proposal // the result; p.Leaving lists the nodes to remove
+	staying *inventory.Cluster  // the hosts whose API load balancers may change
+	gone    map[string]error    // connection errors of the hosts that are removed with --unreachable
 }
 
 func newRemoving(in operation.Input, o Options) *removing {
@@ -176,8 +181,8 @@ func (r *removing) find() error {
 	return r.in.Observed.API.LoadErr
 }
 
-// steps returns the removal steps, and passes their IDs to the renderer, so that other resources can wait
-// for them.
+// steps returns the removal steps. It also passes their IDs to r.in.Desired, so that the resources rendered
+// afterwards can wait for them: a BIG-IP, for example, drops a BGP neighbor only after the node is drained.
 func (r *removing) steps() []resource.Resource {
 	r.p.Goals = r.goals()
 	steps, d := r.removal(), &r.in.Desired
@@ -195,7 +200,7 @@ func (r *removing) withInventory(steps []resource.Resource) (err error) {
 // toRemove describes one node to remove.
 func (r *removing) toRemove(name string) (removal.Node, error) {
 	m := r.in.Observed.Machines[name]
-	if !m.Listed && m.Member == nil {
+	if !m.Listed && m.Member == nil { // neither in the inventory nor in the cluster
 		return r.resumeRemoval(m)
 	}
 	n := removal.Node{Name: name, Named: m.Listed, Address: m.Address, Master: m.Role == inventory.RoleMaster}
@@ -205,6 +210,7 @@ func (r *removing) toRemove(name string) (removal.Node, error) {
 		}
 		r.p.Unreachable[name] = why
 	}
+	// If a different machine now has the inventory's address, it must not be reset. The node counts as unreachable.
 	if why := r.in.Observed.Another(m); why != nil {
 		r.p.Unreachable[name], n.Address = why, m.Member.Address
 	}
@@ -232,7 +238,8 @@ func (r *removing) recordConnection(n *removal.Node, h inventory.Host) (err erro
 	return err
 }
 
-// installedOn returns what drover may have installed on a host.
+// installedOn returns what drover may have installed on a host. It renders the resources for an inventory that has
+// only this host and, for a worker, the masters.
 func (r *removing) installedOn(h inventory.Host) (reset.Host, error) {
 	c := r.in.Cluster.Without(func(o inventory.Host) bool { return o.Role == inventory.RoleNode || h.Role == inventory.RoleMaster })
 	if h.Role == inventory.RoleMaster { // h need not be in the inventory
@@ -270,6 +277,8 @@ func (r *removing) warnOfRemoval() {
 func (r *removing) removal() removal.Steps {
 	in := r.in.Removal
 	in.Nodes, in.Drain, in.Services, in.Lists = r.p.Leaving, r.Drain, r.in.Cluster.ServiceCIDR, r.balancerIDs()
+	// drover reads routes only from BIG-IPs that it manages over SSH and can reach. Blind means that there are
+	// others. forgotten lists the steps that remove the nodes as BGP neighbors from the readable ones.
 	var forgotten []plan.ID
 	for _, f5 := range r.in.Cluster.BigIPs {
 		readable := f5.Manage == inventory.ManageSSH && r.p.Unreachable[f5.Name] == nil
@@ -282,7 +291,7 @@ func (r *removing) removal() removal.Steps {
 	return removal.Of(in, forgotten)
 }
 
-// goals returns the nodes to remove, each with the steps after which a rollback is no longer possible.
+// goals returns the nodes to remove, each with the steps (Takes) after whose start it cannot return to service.
 func (r *removing) goals() []removal.Leaving {
 	var all []removal.Leaving
 	for _, n := range r.p.Leaving {
@@ -303,6 +312,8 @@ func (r *removing) goals() []removal.Leaving {
 // The host is reset by then; only a master may still have the files of the lock.
 
 // resumeRemoval describes the unfinished removal of a node that is neither in the inventory nor in the cluster.
+// m.Remains means that pods or Calico address blocks of the node are left. The result has Ended set if an earlier
+// run of drover has deleted the Node.
 func (r *removing) resumeRemoval(m observed.Machine) (removal.Node, error) {
 	n := removal.Node{Name: m.Name, Ended: true}
 	runs := r.in.Observed.Runs

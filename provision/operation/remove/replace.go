@@ -33,6 +33,8 @@ func (r *removing) findPreviousMachines() error {
 		if m.Err != nil {
 			return m.Err
 		}
+		// former means that the Node, or its leftover pods and address blocks (m.Remains), belong to a machine
+		// other than the one that the inventory now lists.
 		former, problem := identity.Former(h, r.in.Observed.Probes[h.Name], node, m.Remains)
 		switch {
 		case problem != nil:
@@ -43,11 +45,13 @@ func (r *removing) findPreviousMachines() error {
 				return err
 			}
 			r.p.Leaving = append(r.p.Leaving, n)
+		// The listed machine has drover's membership file and a Node: it is the current member, so nothing is
+		// replaced.
 		case identity.HasNote(r.in.Observed.Probes[h.Name]) && node.UID != "":
 			r.p.Warnings = append(r.p.Warnings, removal.NotReplaced(h.Name, fmt.Sprintf("run `drover node remove %s` before, which drains it, and `drover node add %[1]s` then", h.Name)))
 		}
 	}
-	r.in.Cluster.Quote(problems)
+	r.in.Cluster.Quote(problems) // adds the inventory's source lines to the problems
 	if err := problems.Err(); err != nil {
 		return err
 	}
@@ -56,8 +60,8 @@ func (r *removing) findPreviousMachines() error {
 	return r.in.Observed.API.LoadErr
 }
 
-// previousMachine describes the removal of a previous machine. It is not contacted if the new machine has its
-// address.
+// previousMachine describes the removal of a previous machine. drover connects to that machine only if its address
+// differs from that of the new one. n.Former.Machine then names the connection, and is otherwise empty.
 func (r *removing) previousMachine(h inventory.Host, node kube.NodeState) (removal.Node, error) {
 	n := removal.Node{Name: h.Name, Address: node.Address, Former: &removal.Former{UID: node.UID}}
 	if !identity.NodeElsewhere(node, h.Address) {
@@ -73,11 +77,13 @@ func (r *removing) previousMachine(h inventory.Host, node kube.NodeState) (remov
 // warnOfPrevious warns about previous machines that are not reset.
 func (r *removing) warnOfPrevious() {
 	for _, n := range r.p.Leaving {
+		// Skip nodes that are not replaced, machines that drover can reach and reset, and those whose Node is
+		// deleted.
 		if n.Former == nil || n.Reached || n.Former.UID == "" {
 			continue
 		}
 		why := fmt.Sprintf("the new machine has its address %s", n.Address)
-		if gone := r.gone[n.On()]; gone != nil {
+		if gone := r.gone[n.On()]; gone != nil { // it is unreachable, and the operator has passed --unreachable
 			why = gone.Error()
 		}
 		r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("the machine that was %s is not reset (%s): if it boots again, both machines run as the same node. Wipe its disk, or keep it off", n.Name, why))

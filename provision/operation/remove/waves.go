@@ -15,14 +15,15 @@ func (r *removing) waves() [][]string {
 	return waves(r.Names, r.fits)
 }
 
-// fits reports whether nodes can be out of service at the same time. Dead nodes run no pods and are
-// ignored.
+// fits reports whether the named nodes can be out of service at the same time: their pods fit elsewhere, and
+// another node still announces the Services. Nodes without a kubelet heartbeat run no pods and are ignored.
 func (r *removing) fits(names []string) bool {
 	alive := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !r.in.Observed.API.Load.KubeletAlive(name) })
 	return len(alive) == 0 || len(r.noRoom(alive)) == 0
 }
 
-// waves splits names, in their order, into as few groups as possible that each fit.
+// waves splits names, in their order, into as few groups as possible for which fit returns true. If a single name
+// does not fit, it returns all names as one group.
 func waves(names []string, fit func([]string) bool) [][]string {
 	var out [][]string
 	for _, name := range names {

@@ -13,8 +13,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// forgetNeighbors adds the steps that remove the cluster's BGP configuration from the BIG-IPs that drover
-// manages.
+// forgetNeighbors adds the steps that remove the cluster's BGP configuration from the BIG-IPs that drover manages
+// over SSH. It is used when `drover reset` destroys the whole cluster. The steps wait for those in needs.
 func (r *resetting) forgetNeighbors(needs []plan.ID) {
 	for _, f5 := range r.in.Cluster.BigIPs {
 		if f5.Manage != inventory.ManageSSH {
@@ -34,7 +34,8 @@ func (r *resetting) forgetNeighbors(needs []plan.ID) {
 	}
 }
 
-// neighborsRemoved removes a cluster's BGP neighbors and the rest of its configuration from a BIG-IP.
+// neighborsRemoved returns the step that removes a cluster's BGP neighbors and the rest of its configuration from
+// the BIG-IP f5. The step's observed state is the list of commands that are still needed; nil means none.
 func neighborsRemoved(peering bgp.Peering, f5 string, needs []plan.ID) resource.Step {
 	return resource.Step{
 		ID: desired.NeighborsID(f5), Needs: needs, Want: nil,
@@ -50,6 +51,8 @@ func neighborsRemoved(peering bgp.Peering, f5 string, needs []plan.ID) resource.
 			if err != nil {
 				return err
 			}
+			// imish is the BIG-IP's routing shell, and -r 0 selects the default route domain. Paste adds the
+			// commands that enter configuration mode and save the result.
 			lines := bgp.Paste(strings.Split(c.Before["to remove"], "\n"))
 			_, err = shell.Run(ctx, host.Cmd{Argv: []string{"imish", "-r", "0"}, Stdin: strings.NewReader(strings.Join(lines, "\n") + "\n")})
 			return err

@@ -11,6 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 )
 
+// This file has the checks that can refuse `drover reset`: workloads that still run on the hosts, and the loss of
+// etcd's quorum when only some masters are reset.
+
 // workloads returns a problem if user workloads are, or might be, running on the hosts to reset. If the API
 // does not answer, hosts without containers count as free of workloads, so that an interrupted reset can
 // continue.
@@ -56,16 +59,17 @@ func (r *resetting) busy() (names []string) {
 	return names
 }
 
-// remainingEtcd finds the etcd members of masters that are reset while the cluster remains, and describes
-// etcd without them. It refuses a reset that would cost etcd its quorum.
+// remainingEtcd finds the etcd members of masters that are reset while the cluster remains, and describes etcd
+// without them. It refuses a reset that would cost etcd its quorum. The description is shown in the plan, and is
+// empty if there is nothing to check.
 func (r *resetting) remainingEtcd() (string, error) {
 	var names []string
 	for _, n := range r.masters {
-		if !r.isBare(n.Name) {
+		if !r.isBare(n.Name) { // drover has installed something there
 			names = append(names, n.Name)
 		}
 	}
-	if r.all || len(names) == 0 {
+	if r.all || len(names) == 0 { // r.all: the whole cluster is reset, so no quorum has to survive
 		return "", nil
 	}
 	state, all := r.in.Observed, strings.Join(names, ", ")
@@ -82,7 +86,7 @@ func (r *resetting) remainingEtcd() (string, error) {
 	case len(status.Members) > 0 && !after.Has():
 		return "", fmt.Errorf("not reset: etcd would lose its quorum: now %s; without %s, %s. "+
 			"Reset fewer masters at once, or the whole cluster (`drover reset`)", before, all, after)
-	case state.Etcd.Disputed != nil:
+	case state.Etcd.Disputed != nil: // no quorum has confirmed the member list
 		return "", fmt.Errorf("not reset: whether etcd would keep its quorum without %s is not known: %w", all, state.Etcd.Disputed)
 	}
 	leaves := map[uint64]bool{}

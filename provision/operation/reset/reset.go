@@ -24,7 +24,8 @@ type Operation struct {
 	WithWorkloads bool     // reset the hosts even if workloads run on them
 }
 
-// Scope returns all hosts, because all are needed to identify the cluster.
+// Scope returns all hosts, because all are needed to identify the cluster. Only those in its Reset field are
+// changed.
 func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	s := observed.Scope{Hosts: observed.AllHosts(c), Reset: o.Hosts, WithBackups: o.WithBackups, AnyState: true, SkipUnreachable: true}
 	if len(s.Reset) == 0 {
@@ -90,6 +91,7 @@ func (r *resetting) find() error {
 				return fmt.Errorf("%s: %s", p.Summary, p.Fix)
 			}
 		}
+		// made is what drover has installed on the host.
 		made := r.in.Observed.Made[h.Name]
 		if made.Err != nil {
 			return made.Err
@@ -134,7 +136,8 @@ func (r *resetting) reset(n removal.Node, etcd string, needs []plan.ID) plan.ID 
 	}
 	steps := r.in.Removal
 	steps.Nodes = r.masters
-	if n.Member != nil { // remove the member while it still runs
+	// n.Member is the master's etcd member, and is set only if the cluster remains. Remove it while it still runs.
+	if n.Member != nil {
 		needs = []plan.ID{add(steps.Snapshot(n, needs...))}
 		needs = append(needs, add(steps.ControlPlaneStopped(n, needs...)))
 		needs = steps.LeaveEtcd(n, etcd, add, needs)
@@ -142,7 +145,7 @@ func (r *resetting) reset(n removal.Node, etcd string, needs []plan.ID) plan.ID 
 	made := r.in.Observed.Made[n.Name]
 	host := steps.ResetHost(n, needs...)
 	host.Content = strings.Join(made.Kept, "\n")
-	r.p.Wanted.Known[host.ID] = stateOf(made.Traces)
+	r.p.Wanted.Known[host.ID] = stateOf(made.Traces) // already observed, so it need not be read again
 	last := add(host)
 	if r.leavesNode(n.Name) {
 		last = add(removal.NodeDeleted(n, last))
@@ -167,6 +170,8 @@ func (r *resetting) leavesNode(name string) bool {
 	if r.all || state.Phase != identity.Existing || state.API.Err != nil {
 		return false
 	}
+	// Compare the host's machine ID with the Node's, so that an empty host does not delete the Node of another
+	// machine.
 	match, _ := identity.Expected{Cluster: r.in.Cluster.Name, Name: name, MachineID: state.Node(name).Machine}.Compare(state.Probes[name])
 	return !r.isBare(name) || match == identity.Same
 }

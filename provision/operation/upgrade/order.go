@@ -22,10 +22,10 @@ import (
 
 // parts are the resources that an upgrade puts in order.
 type parts struct {
-	releases  map[string][]plan.ID // by their hosts
-	units     map[string][]plan.ID // by their names
-	hosts     []string             // in the inventory's order
-	workloads []plan.ID
+	releases  map[string][]plan.ID // the steps that unpack new versions, by host
+	units     map[string][]plan.ID // the systemd units of all hosts, by unit name
+	hosts     []string             // the hosts with a kubelet, in the inventory's order
+	workloads []plan.ID            // Deployments and DaemonSets
 }
 
 func partsOf(wanted resource.Set) parts {
@@ -51,8 +51,11 @@ func partsOf(wanted resource.Set) parts {
 
 // inOrder adds the dependencies that order an upgrade. Without them everything would change at once.
 func inOrder(p *operation.Proposal, in operation.Input) {
+	// earlier maps each resource to those that it must wait for.
 	parts, earlier := partsOf(p.Wanted), map[plan.ID][]plan.ID{}
 	first, then, notReady := parts.split(p, in)
+	// This gate checks nothing. It is a barrier: it waits for the steps in its Again list, which unpack the
+	// releases.
 	releases := resource.Gate{
 		Name: "releases", What: "all hosts to have the new releases", Limit: time.Minute,
 		Check: func(context.Context, *cluster.Client) error { return nil },
@@ -70,6 +73,8 @@ func inOrder(p *operation.Proposal, in operation.Input) {
 		}
 		last = units
 	}
+	// A wave has at most a tenth of the hosts, but at least one. The group "first" is upgraded as a whole before
+	// them.
 	for n, hosts := range slices.Concat([][]string{first}, waves(then, len(parts.hosts)/10)) {
 		if len(hosts) == 0 {
 			continue
@@ -96,7 +101,8 @@ func inOrder(p *operation.Proposal, in operation.Input) {
 // readyLimit is how long the nodes of a wave may take to be Ready again.
 const readyLimit = 5 * time.Minute
 
-// upgradeNode orders the node components of one host after last, and returns their IDs.
+// upgradeNode records in earlier the order of one host's node components, and returns their IDs. runc, the CNI
+// plugins and containerd wait for the steps in last. The kubelet follows containerd, and kube-proxy the kubelet.
 func upgradeNode(host string, earlier map[plan.ID][]plan.ID, last []plan.ID) []plan.ID {
 	runc, cni := resource.ArtifactID(host, "runc"), resource.ArtifactID(host, "cni-plugins")
 	containerd, kubelet := resource.UnitID(host, manifests.ContainerdUnit), resource.UnitID(host, manifests.KubeletUnit)
@@ -111,7 +117,7 @@ func upgradeNode(host string, earlier map[plan.ID][]plan.ID, last []plan.ID) []p
 // notReady comes last so that it blocks no other host: the health of these nodes is no test of a new version.
 func (parts parts) split(p *operation.Proposal, in operation.Input) (first, then, notReady []string) {
 	for _, host := range parts.hosts {
-		trouble := in.Observed.Node(host).Trouble
+		trouble := in.Observed.Node(host).Trouble // why the Node is not Ready; empty if it is
 		switch {
 		case versions.Interrupted(in.Cluster, in.Observed.Probes[host]):
 			first = append(first, host)

@@ -15,7 +15,7 @@ import (
 // the rest of the inventory.
 type Operation struct{}
 
-// Scope returns all hosts.
+// Scope returns the hosts that the operation reads and may change: all of them. Upgrades permits version changes.
 func (Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
 	s := observed.Whole(c)
 	s.Upgrades = true
@@ -45,6 +45,7 @@ func checkPreconditions(in operation.Input) error {
 		switch unreachable := in.Unreachable[h.Name] != nil; {
 		case unreachable && h.Role == inventory.RoleMaster:
 			return fmt.Errorf("nothing is upgraded while the master %s cannot be reached", h.Name)
+		// The host lacks this cluster's membership file, or the API lists no Node for it.
 		case !unreachable && !versions.IsMember(in.Cluster, in.Observed.Probes[h.Name]), in.Observed.API.NodesErr == nil && in.Observed.Node(h.Name).Name == "":
 			return fmt.Errorf("%s is not part of the cluster yet: run `drover apply` first, then upgrade", h.Name)
 		}
@@ -54,6 +55,8 @@ func checkPreconditions(in operation.Input) error {
 			return nil // skip the etcd check: that master is repaired before any other etcd member is stopped
 		}
 	}
+	// Each etcd member is stopped in turn, so the quorum must survive without any one of them. Disputed is set if
+	// no quorum has confirmed the member list.
 	err := in.Observed.Etcd.Disputed
 	for _, m := range in.Cluster.KubeMasters {
 		if err == nil {

@@ -17,10 +17,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file creates, inspects and removes the control groups that hold a lab's processes, on cgroup v1 and v2
+// alike. A group is named by its path below the mount point, such as "/drover-lab/NAME".
+
 // hierarchy is one mounted cgroup tree.
 type hierarchy struct {
 	mount       string
-	unified     bool
+	unified     bool     // cgroup v2
 	controllers []string // v1 only: "cpuset", "name=systemd", …
 }
 
@@ -41,6 +44,8 @@ func Open() (Tree, error) {
 func parseMounts(r io.Reader) (Tree, error) {
 	var t Tree
 	for s := bufio.NewScanner(r); s.Scan(); {
+		// The mount point is the fifth field before " - ". After it come the file system type, the source and the
+		// options, which name the controllers of a v1 hierarchy.
 		before, after, ok := strings.Cut(s.Text(), " - ")
 		if !ok {
 			continue
@@ -112,7 +117,7 @@ func (h hierarchy) create(group string) error {
 	return nil
 }
 
-// delegate enables a v2 group's controllers for its children. Errors are ignored: the machine also
+// delegate enables the controllers of the v2 group in dir for its children. Errors are ignored: a lab machine also
 // runs without limits and accounting.
 func (h hierarchy) delegate(dir string) {
 	have, err := os.ReadFile(filepath.Join(dir, "cgroup.controllers"))
@@ -124,6 +129,7 @@ func (h hierarchy) delegate(dir string) {
 	}
 }
 
+// inherit copies a control file from the group parent to the group dir, unless it already has a value there.
 func inherit(parent, dir, file string) error {
 	have, err := os.ReadFile(filepath.Join(dir, file))
 	if err != nil {
@@ -257,6 +263,7 @@ func (t Tree) RemoveIfEmpty(group string) bool {
 	return gone
 }
 
+// removeTree removes dir and its subgroups, and retries until that succeeds or ctx ends.
 func removeTree(ctx context.Context, dir string) error {
 	for {
 		dirs := below(dir)
@@ -266,7 +273,7 @@ func removeTree(ctx context.Context, dir string) error {
 		var last error
 		for _, d := range slices.Backward(dirs) { // children before parents
 			if err := os.Remove(d); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				last = err // a process that died a moment ago still holds it
+				last = err // a process that has just died may still keep the group busy
 			}
 		}
 		if last == nil {

@@ -18,6 +18,7 @@ var ErrNoMemory = errors.New("memory is not accounted by control group here")
 // This is the kubelet's definition of the working set.
 func (t Tree) WorkingSet(group string) (int64, error) {
 	for _, h := range t.hierarchies {
+		// These are the names in cgroup v2. The v1 memory controller has others.
 		usage, inactive := "memory.current", "inactive_file"
 		switch {
 		case slices.Contains(h.controllers, "memory"):
@@ -28,7 +29,7 @@ func (t Tree) WorkingSet(group string) (int64, error) {
 		dir := filepath.Join(h.mount, group)
 		used, err := readInt(filepath.Join(dir, usage))
 		if errors.Is(err, fs.ErrNotExist) {
-			continue
+			continue // the memory controller is in another hierarchy, or the group is missing
 		}
 		if err != nil {
 			return 0, fmt.Errorf("cgroup %s: %w", group, err)
@@ -50,6 +51,7 @@ func readInt(path string) (int64, error) {
 	return strconv.ParseInt(strings.TrimSpace(string(content)), 10, 64)
 }
 
+// readStat returns the number for key in a file of "key value" lines.
 func readStat(path, key string) (int64, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {

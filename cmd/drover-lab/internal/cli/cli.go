@@ -17,13 +17,16 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
+// This file has the root command of drover-lab, its global flags and its exit codes. A lab is a group of
+// systemd-nspawn machines and their network, created on this host from a drover inventory.
+
 // Exit codes, the same as drover's where both have them.
 const (
 	exitOK        = 0
 	exitError     = 1
 	exitUsage     = 64
-	exitInventory = 65
-	exitBusy      = 75
+	exitInventory = 65 // the inventory is invalid
+	exitBusy      = 75 // another drover-lab process holds the lock
 	exitInterrupt = 130
 )
 
@@ -36,9 +39,9 @@ type Streams struct {
 // app holds what all commands share: the streams and the root command's flags.
 type app struct {
 	streams  Streams
-	lab      string
-	stateDir string
-	cacheDir string
+	lab      string // --lab: the name of the lab; "" selects the only one
+	stateDir string // --state-dir: holds one directory per lab
+	cacheDir string // --cache-dir: holds machine images and the cluster's software
 }
 
 func (a *app) labs() lab.Labs {
@@ -113,7 +116,7 @@ that hold all a cluster installs from.`,
 	return root
 }
 
-// defaultCache returns the component cache directory, or a fixed path if $HOME is not set.
+// defaultCache returns the default of --cache-dir: the user's cache directory, or a fixed path if $HOME is not set.
 func defaultCache() string {
 	cache, err := components.DefaultCache()
 	if err != nil {

@@ -59,7 +59,8 @@ the next patch releases, are built only when they are named.`,
 	return c
 }
 
-// mirrorFlags adds the flags that redirect downloads from upstream to a mirror.
+// mirrorFlags adds the flags that redirect downloads from upstream to a mirror. The parameter when is a prefix for
+// their help texts.
 func mirrorFlags(c *cobra.Command, mirror, registry *string, when string) {
 	c.Flags().StringVar(mirror, "mirror", "", when+"URL of a mirror that holds releases under HOST/PATH")
 	c.Flags().StringVar(registry, "registry", "", when+"HOST[:PORT] of a registry that stands for all others")
@@ -83,7 +84,7 @@ func (a *app) componentsList() *cobra.Command {
 					SchemaVersion int                 `json:"schema_version"`
 					Sets          []components.Status `json:"sets"`
 				}{1, sets})
-			case "table":
+			case "table": // printed below
 			default:
 				return usageError{fmt.Errorf("-o %s: want table or json", output)}
 			}

@@ -15,7 +15,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// This file has the commands that run another program against a lab: ssh, router, logs and kubectl.
+// This file has the commands that run another program against a lab (a group of local test machines): ssh, router,
+// logs and kubectl.
 
 func (a *app) ssh() *cobra.Command {
 	c := &cobra.Command{
@@ -34,6 +35,8 @@ func (a *app) ssh() *cobra.Command {
 	return c
 }
 
+// router returns the command that runs imish, the routing shell of a BIG-IP, on a lab router. The router emulates
+// it.
 func (a *app) router() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "router BIGIP [show …]",
@@ -73,9 +76,12 @@ it shows the log.`,
 			if err != nil {
 				return err
 			}
+			// The mirror, which serves the cluster's software, is a plain process and has no journal.
 			if m.Name == topology.Mirror {
 				return become([]string{"cat", dir.Path("mirror", "mirror.log")})
 			}
+			// "upper" is the writable overlayfs layer of the machine's disk, which is readable even if the machine
+			// is off.
 			return become(append([]string{"journalctl", "-D", dir.Machine(m.Name, "upper/var/log/journal")}, given[1:]...))
 		},
 	}
@@ -115,8 +121,8 @@ another one.`,
 	}
 }
 
-// open returns the directory of the selected lab and the machine whose name is party. The parameter also lists
-// further valid names that are not machines, such as the mirror.
+// open returns the directory of the selected lab and the machine named party. If party is one of the names in also,
+// such as the mirror's, it need not be a machine, and only the Name of the result is set.
 func (a *app) open(party string, also ...string) (state.Dir, topology.Machine, error) {
 	labs := a.labs()
 	name, err := labs.Find(a.lab)

@@ -13,6 +13,9 @@ import (
 	"github.com/droverctl/drover/inventory"
 )
 
+// This file implements `drover-lab up`. It loads a drover inventory and creates a lab from it: a local machine for
+// each host, and a BGP router for each BIG-IP.
+
 func (a *app) up() *cobra.Command {
 	var without []string
 	var skip, puppet bool
@@ -59,7 +62,8 @@ compiled where their makers cannot be reached.`,
 	return c
 }
 
-// upOptions loads the inventory at path and converts it to lab options. without has the values of --without.
+// upOptions loads the inventory at path and converts it to lab options. The parameter without holds the values of
+// --without, each of the form HOST=PACKAGE,PACKAGE.
 func (a *app) upOptions(path string, without []string) (lab.UpOptions, error) {
 	cluster, problems := inventory.Load(path)
 	if cluster == nil {

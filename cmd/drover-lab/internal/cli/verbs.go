@@ -12,8 +12,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 )
 
-// This file has the commands that act on an existing lab: down, power, status, and the network faults cut, heal
-// and shape. A party is an endpoint on the lab's network, such as a machine or the mirror.
+// This file has the commands that act on an existing lab (a group of local test machines): down, power, status, and
+// the network faults. cut partitions the network, heal undoes that, and shape limits bandwidth. A party is an
+// endpoint on the lab's network, such as a machine or the mirror that serves the cluster's software.
 
 func (a *app) down() *cobra.Command {
 	return &cobra.Command{
@@ -73,7 +74,8 @@ func (a *app) heal() *cobra.Command {
 	}
 }
 
-// second returns the other end of a network cut; network.Everyone by default.
+// second returns the second argument of cut or heal. Without one it returns network.Everyone, which stands for all
+// other parties.
 func second(given []string) string {
 	if len(given) == 2 {
 		return given[1]

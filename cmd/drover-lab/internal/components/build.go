@@ -24,13 +24,13 @@ type builder struct {
 	goTool  gotool.Toolchain
 }
 
-// planned is a set with its cache key and directory. record is nil if the set is not cached.
+// planned is a set with its place in the cache.
 type planned struct {
 	recipe recipe
-	key    string
+	key    string // hash of the recipe's inputs
 	dir    string
-	wanted bool // false if it is only a dependency
-	record *record
+	wanted bool    // false if it is only a dependency
+	record *record // the manifest of the cached set; nil if the set is not cached
 }
 
 // build builds the missing sets one at a time, because the compiler already uses all CPUs.
@@ -49,7 +49,7 @@ func (b builder) build(ctx context.Context) (Set, error) {
 		return Set{}, err
 	}
 	var out Set
-	dirs := map[string]string{}
+	dirs := map[string]string{} // the directory of each finished set, for the sets that depend on it
 	for _, p := range sets {
 		if p.record == nil {
 			if p.record, err = b.make(ctx, p, dirs); err != nil {
@@ -90,17 +90,19 @@ func (b builder) plan() ([]planned, error) {
 	return b.choose(all)
 }
 
-// choose drops the sets that are neither asked for nor needed.
+// choose drops the sets that are neither requested nor needed to compile a requested one. Without Options.Only, all
+// sets are requested except the optional ones.
 func (b builder) choose(all []planned) ([]planned, error) {
 	wanted := map[string]bool{}
 	for _, name := range b.options.Only {
 		wanted[name] = true
 	}
 	required := map[string]bool{}
+	// Go backwards, so that a set marks its dependencies as required before they are visited.
 	for i := len(all) - 1; i >= 0; i-- {
 		p := &all[i]
 		p.wanted = len(b.options.Only) == 0 && !p.recipe.optional || wanted[p.recipe.name]
-		delete(wanted, p.recipe.name)
+		delete(wanted, p.recipe.name) // the names that remain are unknown
 		required[p.recipe.name] = required[p.recipe.name] || p.wanted
 		if required[p.recipe.name] && p.record == nil && b.options.Download == nil {
 			for _, n := range p.recipe.needs {
@@ -134,7 +136,7 @@ func (b builder) names() []string {
 	return names
 }
 
-// make builds or downloads one set under its lock.
+// make builds or downloads one set under its lock. dirs maps the names of finished sets to their directories.
 func (b builder) make(ctx context.Context, p planned, dirs map[string]string) (_ *record, err error) {
 	start := time.Now()
 	say := b.throttledProgress(p, start)
@@ -180,7 +182,8 @@ func (b builder) make(ctx context.Context, p planned, dirs map[string]string) (_
 	return r, nil
 }
 
-// fill makes the content of a set in an empty work directory.
+// fill empties the work directory and puts the set's files into it: it downloads them, or it compiles the programs
+// and packages them like the upstream release.
 func (b builder) fill(ctx context.Context, w *work) error {
 	if err := os.RemoveAll(w.dir); err != nil {
 		return err
@@ -217,6 +220,7 @@ func explain(r recipe, download bool, err error) error {
 	return fmt.Errorf("component set %s %s: %w", r.name, r.version, err)
 }
 
+// list reports for each requested set whether a compiled copy is cached. It builds nothing.
 func (b builder) list(ctx context.Context) ([]Status, error) {
 	var err error
 	if b.goTool, err = gotool.Find(ctx); err != nil {

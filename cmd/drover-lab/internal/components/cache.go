@@ -14,7 +14,10 @@ import (
 	"github.com/google/renameio/v2"
 )
 
-// recordName is the manifest. It is written last, and marks the set as complete.
+// This file stores component sets on disk. A set is the release files and container images that one build recipe
+// produces, such as those of etcd. Each set has a directory whose name includes a hash of the recipe's inputs.
+
+// recordName is the file name of a set's manifest. The manifest is written last, and marks the set as complete.
 const recordName = "manifest.json"
 
 // lockPoll is how often a lock that another process holds is tried again.
@@ -37,9 +40,9 @@ func DefaultCache() (Cache, error) {
 type record struct {
 	Set       string        `json:"set"`
 	Version   string        `json:"version"`
-	Key       string        `json:"key"`
-	Took      time.Duration `json:"took"`
-	Artifacts []Artifact    `json:"artifacts"`
+	Key       string        `json:"key"`       // hash of the recipe's inputs
+	Took      time.Duration `json:"took"`      // duration of the build or download
+	Artifacts []Artifact    `json:"artifacts"` // release files
 	Images    []Image       `json:"images"`
 }
 
@@ -111,7 +114,8 @@ func load(dir string) (*record, error) {
 	return &r, nil
 }
 
-// publish turns the finished work directory into the set's directory.
+// publish writes the manifest r into the finished work directory, renames that to the set's directory, and returns
+// the new path.
 func (c Cache) publish(work string, r record) (string, error) {
 	raw, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {

@@ -10,6 +10,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/gotool"
 )
 
+// This file defines how drover-lab compiles Calico's programs, and at which upstream paths its mirror serves
+// calico.yaml and calicoctl. calicoimages.go puts the programs into container images.
+
 const (
 	calicoModule = "github.com/projectcalico/calico"
 	// calicoVersion is the release that corresponds to the commit pinned in the Go module. Calico's Go modules
@@ -17,12 +20,14 @@ const (
 	calicoVersion = "3.30.1"
 )
 
+// calicoSet returns the build recipe for Calico. files holds the go.mod and go.sum that pin Calico's source.
 func calicoSet(files fs.FS) (recipe, error) {
 	m, err := readModule(files, "calico")
 	if err != nil {
 		return recipe{}, err
 	}
 	tag := "v" + calicoVersion
+	// Set the version with linker flags. Calico's programs read it from several variables.
 	flags := stripped
 	for _, variable := range []string{
 		"main.VERSION",
@@ -40,8 +45,8 @@ func calicoSet(files fs.FS) (recipe, error) {
 			{
 				Component: "calico",
 				Path:      "raw.githubusercontent.com/projectcalico/calico/" + tag + "/manifests/calico.yaml",
-				// Upstream publishes no digest. This is that of the file in the module, which
-				// go.sum verifies.
+				// Upstream publishes no checksum for calico.yaml. This is the SHA-256 of the copy in Calico's Go
+				// module, which go.sum verifies.
 				Pinned: "6fc99a9b18f3b9f878f7981f384c7bb7c869c79a6da11781a2a8d50bef79e2fb",
 			},
 			{
@@ -50,13 +55,14 @@ func calicoSet(files fs.FS) (recipe, error) {
 				Sums:      github("projectcalico/calico", tag, "SHA256SUMS"),
 			},
 		},
+		// These programs are not release files, but the images need them.
 		keep: []string{"calico", "calico-node", "check-status", "install", "kube-controllers", "mountns", "wrapper"},
 		pack: packCalico,
 	}, nil
 }
 
-// packCalico publishes the manifest and calicoctl, and saves the other files from Calico's source that the
-// images need.
+// packCalico adds calico.yaml and calicoctl to the release files. It also saves the service scripts and BIRD
+// templates from Calico's source, which the calico/node image needs.
 func packCalico(ctx context.Context, w *work) error {
 	source, err := w.moduleDir(ctx, calicoModule)
 	if err != nil {

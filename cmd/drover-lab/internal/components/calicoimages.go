@@ -14,9 +14,13 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/debian"
 )
 
+// This file assembles stand-ins for Calico's three container images from locally compiled programs, for labs that
+// cannot download upstream's. w.need(SET, PATH) is a file that another build recipe has produced.
+
 // kubeControllersUser is the user Calico's controllers run as.
 const kubeControllersUser = 999
 
+// calicoImages returns the build recipe for the images calico/cni, calico/kube-controllers and calico/node.
 func calicoImages(version string) recipe {
 	name := func(repo string) string { return "docker.io/calico/" + repo + ":v" + version }
 	return recipe{
@@ -40,13 +44,13 @@ func calicoImages(version string) recipe {
 	}
 }
 
-// cniPluginsOfCalico are the reference plugins in Calico's image.
+// cniPluginsOfCalico returns the plugins of containernetworking/plugins that the calico/cni image includes.
 func cniPluginsOfCalico() []string {
 	return []string{"bandwidth", "host-local", "loopback", "portmap", "tuning"}
 }
 
-// calicoCNIImage holds what its installer copies to the host: Calico's plugin
-// under both its names, and the reference plugins that upstream's image has.
+// calicoCNIImage describes calico/cni. The image holds an installer and the plugins that it copies to the host:
+// Calico's own, as calico and calico-ipam, and the reference plugins that upstream's image has.
 func calicoCNIImage(w *work) oci.Spec {
 	const bin = "opt/cni/bin/"
 	entries := append(scratchFiles(),
@@ -92,7 +96,7 @@ func calicoNodeImage(ctx context.Context, w *work) (oci.Spec, error) {
 			"bird", "ca-certificates", "conntrack", "ipset", "iproute2", "iptables", "kmod", "nftables", "procps", "runit",
 		},
 		Hooks: []string{
-			// Debian's runit makes it a link to its own directory of services.
+			// Debian's runit package makes /etc/service a symbolic link. Calico puts its own directory there.
 			`rm -rf "$1/etc/service"`,
 			`rm -rf "$1"/var/lib/apt/lists/* "$1"/var/cache/* "$1"/var/log/*`,
 			// Omit files that upstream's image lacks. This halves the number of files that each host unpacks.
@@ -120,20 +124,21 @@ func calicoNodeImage(ctx context.Context, w *work) (oci.Spec, error) {
 		Cmd: []string{"start_runit"}, WorkingDir: "/",
 		Env: []string{
 			pathEnv(""), "SVDIR=/etc/service/enabled",
-			// Built without cgo, Felix panics when it cleans up what its eBPF data
-			// plane may have left.
+			// Felix, Calico's node agent, is built without cgo here. It would panic when it cleans up after its
+			// eBPF data plane.
 			"FELIX_DebugSkipCTLBCleanup=true",
 		},
 	}}, nil
 }
 
+// calicoNodeFiles returns the files that calico/node adds to the Debian root.
 func calicoNodeFiles(w *work) ([]tree.Entry, error) {
-	// Into usr/bin and usr/sbin: /bin and /sbin are links in Debian's root.
+	// Use usr/bin and usr/sbin, because /bin and /sbin are symbolic links in Debian.
 	entries := []tree.Entry{
 		tree.File("usr/bin/calico-node", w.need("calico", "bin/calico-node"), 0o755),
 		tree.File("usr/bin/mountns", w.need("calico", "bin/mountns"), 0o755),
-		// The liveness probe asks birdcl, which Debian leaves out; birdc without a
-		// terminal answers the same.
+		// The liveness probe runs birdcl, a BIRD client that Debian does not ship. Without a terminal, birdc gives
+		// the same output.
 		tree.Symlink("usr/bin/birdcl", "/usr/sbin/birdc"),
 		tree.Symlink("usr/bin/birdcl6", "/usr/sbin/birdc6"),
 		tree.Dir("var/log/calico", 0o755),

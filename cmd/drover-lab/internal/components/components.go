@@ -8,7 +8,10 @@ import (
 	"github.com/droverctl/drover/examples/lab"
 )
 
-// Set holds the release files and container images that are installed in a lab.
+// This file has the package's API. Components are the programs that a lab's cluster is installed from, such as the
+// kubelet or etcd. They are compiled or downloaded in named groups, called sets, and each set is cached as a unit.
+
+// Set holds the release files and container images of one or more sets, which a lab's mirror serves.
 type Set struct {
 	Artifacts []Artifact
 	Images    []Image
@@ -16,20 +19,20 @@ type Set struct {
 
 // Artifact is one release file.
 type Artifact struct {
-	Component string `json:"component"` // component name, such as "kubelet"
-	Version   string `json:"version"`   // without a leading v
-	Path      string `json:"path"`      // HOST/PATH of the upstream URL, and the path on the mirror
-	Sums      string `json:"sums,omitempty"`
-	File      string `json:"file"`
+	Component string `json:"component"`      // component name, such as "kubelet"
+	Version   string `json:"version"`        // without a leading v
+	Path      string `json:"path"`           // HOST/PATH of the upstream URL, and the path on the mirror
+	Sums      string `json:"sums,omitempty"` // HOST/PATH of upstream's checksum file, if there is one
+	File      string `json:"file"`           // local path, in the cache
 	SHA256    string `json:"sha256"`
 	Size      int64  `json:"size"`
 }
 
 // Image is a container image in an OCI layout of its own.
 type Image struct {
-	Name   string `json:"name"` // with registry and tag
-	Dir    string `json:"dir"`
-	Digest string `json:"digest"`
+	Name   string `json:"name"`   // with registry and tag
+	Dir    string `json:"dir"`    // the OCI layout, in the cache
+	Digest string `json:"digest"` // of the image manifest
 }
 
 // Options say what to build and how.
@@ -38,7 +41,7 @@ type Options struct {
 	Only []string
 	// Progress receives events, from one goroutine. It may be nil.
 	Progress func(Event)
-	// Download fetches upstream's release files instead of compiling.
+	// Download, if set, selects downloading upstream's release files instead of compiling.
 	Download *Download
 }
 
@@ -82,12 +85,12 @@ func (k EventKind) String() string {
 	return "unknown"
 }
 
-// Event is one step in the making of a set.
+// Event reports progress in building or downloading a set.
 type Event struct {
 	Kind    EventKind
-	Set     string
+	Set     string // the name of the set
 	Version string
-	Line    string        // what is going on, for Progressed and Waiting
+	Line    string        // the current activity, for Started, Progressed and Waiting
 	Elapsed time.Duration // since the set was started
 }
 
@@ -104,7 +107,7 @@ const (
 type Status struct {
 	Set       string        `json:"set"`
 	Version   string        `json:"version"`
-	Key       string        `json:"key"`
+	Key       string        `json:"key"` // hash of the set's build inputs
 	State     State         `json:"state"`
 	Dir       string        `json:"dir"`
 	Took      time.Duration `json:"took"` // how long it took to build
@@ -123,7 +126,8 @@ func Build(ctx context.Context, cache Cache, o Options) (Set, error) {
 	return b.build(ctx)
 }
 
-// List returns the state of the sets named in the parameter only (see Options.Only), in build order.
+// List reports for each of the named sets whether a compiled copy is cached, in build order. Without names it lists
+// all sets that a lab needs.
 func List(ctx context.Context, cache Cache, only ...string) ([]Status, error) {
 	all, err := recipes(lab.Components)
 	if err != nil {

@@ -14,7 +14,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/fetch"
 )
 
-// download fetches a component's release files and images instead of compiling them. w.recipe lists them.
+// download fetches upstream's release files and images into the work directory, instead of compiling them. w.recipe
+// lists them; w is one such group of files, such as etcd's, on its way into the cache.
 func (w *work) download(ctx context.Context, d Download) error {
 	source := fetch.Source{Mirror: d.Mirror, Client: d.Client}
 	for _, r := range w.recipe.releases {
@@ -30,6 +31,7 @@ func (w *work) download(ctx context.Context, d Download) error {
 		if err := os.Chmod(file, 0o755); err != nil { // executable, so that it can be run from the cache
 			return err
 		}
+		// Add the file and its digest to the manifest of the cache entry.
 		if err := w.published(r.Component); err != nil {
 			return err
 		}
@@ -47,8 +49,8 @@ func (w *work) download(ctx context.Context, d Download) error {
 	return nil
 }
 
-// pull opens an image of a registry; every blob is checked against its digest
-// as it is read.
+// pull fetches the manifest of an image, from d.Registry if that is set. The layers are downloaded later, when they
+// are read, and are then checked against their digests.
 func pull(ctx context.Context, d Download, image string) (v1.Image, error) {
 	ref, err := name.ParseReference(image)
 	if err != nil {
@@ -75,7 +77,7 @@ func pull(ctx context.Context, d Download, image string) (v1.Image, error) {
 	return img, nil
 }
 
-// github is the path of a file of a GitHub release.
+// github returns the download URL of a GitHub release asset, without "https://".
 func github(repo, tag, file string) string {
 	return path.Join("github.com", repo, "releases/download", tag, file)
 }

@@ -12,14 +12,19 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/tree"
 )
 
+// This file assembles stand-ins for the pause, CoreDNS and agnhost images from locally compiled programs, for labs
+// that cannot download upstream's. A set is the output of one build recipe, and w.need(SET, PATH) is a file of such
+// a set.
+
 const (
-	// agnhostTag is the version in Kubernetes's test/images/agnhost/VERSION.
+	// agnhostTag is the version of agnhost, the test server of Kubernetes's end-to-end tests. It is taken from
+	// test/images/agnhost/VERSION in the Kubernetes source.
 	agnhostTag = "2.66.1"
 	// nonroot is the user of unprivileged containers, as in distroless images.
 	nonroot = 65532
-	// bindService is the capability set cap_net_bind_service=ep as the kernel
-	// keeps it in an inode: revision 2 with the effective bit, permitted,
-	// inheritable, and both again for capabilities above 31.
+	// bindService is the security.capability attribute for cap_net_bind_service=ep, which lets CoreDNS bind port 53
+	// without root. Its five 32-bit words are: revision 2 with the effective bit, the permitted set, the
+	// inheritable set, and both sets again for capabilities above 31.
 	bindService = "\x01\x00\x00\x02" + "\x00\x04\x00\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00"
 )
 
@@ -78,7 +83,7 @@ func corednsImage(w *work) oci.Spec {
 	}
 }
 
-// agnhostImage holds the program alone; upstream's has a shell and curl besides.
+// agnhostImage describes the agnhost image. Unlike upstream's, it has no shell and no curl.
 func agnhostImage(w *work) oci.Spec {
 	return oci.Spec{
 		Entries: append(scratchFiles(),
@@ -94,7 +99,7 @@ func agnhostImage(w *work) oci.Spec {
 	}
 }
 
-// scratchFiles is what a static program expects of a root file system.
+// scratchFiles returns the files that a static program expects in an otherwise empty image.
 func scratchFiles() []tree.Entry {
 	return []tree.Entry{
 		tree.Dir("etc", 0o755),
@@ -105,7 +110,7 @@ func scratchFiles() []tree.Entry {
 	}
 }
 
-// pathEnv is the PATH of an image, with a directory before the usual ones.
+// pathEnv returns the PATH variable for an image: the directory first, if it is not empty, then the usual ones.
 func pathEnv(first string) string {
 	path := "PATH="
 	if first != "" {

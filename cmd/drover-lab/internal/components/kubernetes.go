@@ -10,8 +10,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/gotool"
 )
 
-// This file defines the recipe for Kubernetes: how its binaries are compiled, and at which upstream paths they
-// are published.
+// This file defines the build recipe for Kubernetes: how drover-lab compiles its binaries, and under which upstream
+// paths a lab's mirror serves them.
 
 // kubernetesPrograms returns the Kubernetes binaries that a lab's mirror serves.
 func kubernetesPrograms() []string {
@@ -21,6 +21,8 @@ func kubernetesPrograms() []string {
 	}
 }
 
+// kubernetesSet returns the recipe for one version of Kubernetes. That version is pinned by the go.mod file
+// NAME.mod in files, where NAME is the parameter name, such as "kubernetes" or "next-kubernetes".
 func kubernetesSet(files fs.FS, name string) (recipe, error) {
 	r, err := moduleSet(files, name, "k8s.io/kubernetes")
 	if err != nil {
@@ -42,12 +44,13 @@ func kubernetesSet(files fs.FS, name string) (recipe, error) {
 		}
 	}
 	r.builds = []gotool.Build{{LDFlags: strings.Join(flags, " ")}}
-	r.space = 5 * gib
-	r.keep = []string{"agnhost"}
+	r.space = 5 * gib            // peak disk usage of the build
+	r.keep = []string{"agnhost"} // not a release file, but needed for the agnhost test image
 	for _, p := range kubernetesPrograms() {
 		file := path.Join("dl.k8s.io/release/v"+r.version, "bin/linux", arch(), p)
 		r.releases = append(r.releases, release{Component: p, Path: file, Sums: file + ".sha256"})
 	}
+	// After the compilation, each binary becomes a release file as it is, without an archive.
 	r.pack = func(_ context.Context, w *work) error {
 		for _, p := range kubernetesPrograms() {
 			if err := w.program(p); err != nil {

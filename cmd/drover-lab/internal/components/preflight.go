@@ -14,14 +14,14 @@ import (
 // release files and images) that are not cached. Otherwise a build would fail only after minutes.
 func (b builder) preflight(sets []planned) error {
 	if b.options.Download != nil {
-		return nil
+		return nil // nothing is compiled
 	}
 	var problems []error
-	var commands, apt []string
+	var commands, apt []string // missing commands, and the Debian packages that provide them
 	var space int64
 	for _, p := range sets {
 		if p.record != nil {
-			continue
+			continue // already cached
 		}
 		space += p.recipe.space
 		for _, c := range p.recipe.commands {

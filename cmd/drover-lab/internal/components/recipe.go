@@ -14,59 +14,61 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/gotool"
 )
 
-// recipe describes how to build one set of release files and images. It is declarative, except for the
-// function that packages the compiled binaries.
+// recipe describes how to build one set: the release files and images that a lab serves for one project, such as
+// etcd. It is plain data, except for the function pack.
 type recipe struct {
 	name    string
 	version string // without a leading v
-	// revision is part of the cache key. Increase it when a change of pack or keep changes the
-	// result.
+	// revision is part of the cache key. Increase it when a change to pack or keep changes the result, because
+	// those two are not part of the key.
 	revision int
 	// optional sets are built and listed only when they are asked for by name.
 	optional bool
-	module   *module
-	builds   []gotool.Build
-	needs    []string // sets whose files this one is made from
-	commands []string // required commands besides go
-	apt      []string // the Debian packages that provide the commands
-	space    int64    // bytes it takes at its peak, build cache included
-	releases []release
-	images   []string // names with registry and tag
-	keep     []string // programs to keep for dependent sets and for tests
-	pack     func(ctx context.Context, w *work) error
+	module   *module        // the source to compile; nil if the set only uses files of other sets
+	builds   []gotool.Build // the `go build` calls to run in module
+	needs    []string       // sets whose files this one is made from
+	commands []string       // required commands besides go
+	apt      []string       // the Debian packages that provide the commands
+	space    int64          // bytes it takes at its peak, build cache included
+	releases []release      // the release files that the set must contain
+	images   []string       // the images that it must contain, with registry and tag
+	keep     []string       // programs to keep for dependent sets and for tests
+	// pack turns the compiled programs into the release files and images. It may be nil.
+	pack func(ctx context.Context, w *work) error
 }
 
-// module is a pinned tool module.
+// module is a Go module whose tool directives name the programs to compile. Its go.mod (Mod) and go.sum (Sum) pin
+// their source.
 type module struct {
 	Mod     []byte            `json:"mod"`
 	Sum     []byte            `json:"sum"`
-	Sources map[string][]byte `json:"sources,omitempty"` // our own programs
+	Sources map[string][]byte `json:"sources,omitempty"` // source files by name, for drover-lab's own programs
 }
 
 // release is one file of an upstream release.
 type release struct {
-	Component string `json:"component"`
-	Path      string `json:"path"`
-	// Sums is where upstream publishes its digest, under the mirror's root.
+	Component string `json:"component"` // such as "kubelet"
+	Path      string `json:"path"`      // HOST/PATH of the upstream URL
+	// Sums is the HOST/PATH of upstream's checksum file, if there is one.
 	Sums string `json:"sums,omitempty"`
 	// Pinned is the digest of upstream's file. It is only checked for downloads, because a locally compiled
 	// file differs.
 	Pinned string `json:"pinned,omitempty"`
 }
 
-// inputs is all that the result of a recipe depends on.
+// inputs holds everything that the result of a recipe depends on. Its hash is the cache key.
 type inputs struct {
 	Name, Version string
 	Revision      int
 	Arch          string
-	Go            string
-	GoRevision    int
+	Go            string // version of the toolchain
+	GoRevision    int    // changes with the build flags of package gotool
 	Module        *module
 	Builds        []gotool.Build
-	Needs         []string
+	Needs         []string // cache keys of the dependencies
 	Releases      []release
 	Images        []string
-	Download      bool
+	Download      bool // downloaded instead of compiled
 }
 
 // key returns the cache key of r, derived from its inputs. needs are the keys of its dependencies, in the
@@ -90,7 +92,8 @@ func (r recipe) key(goVersion string, needs []string, download bool) (string, er
 	return hex.EncodeToString(sum[:]), nil
 }
 
-// readModule reads NAME.mod and NAME.sum; a module without requirements has no sums.
+// readModule reads NAME.mod and NAME.sum, which serve as go.mod and go.sum. A module without dependencies has no
+// NAME.sum.
 func readModule(files fs.FS, name string) (*module, error) {
 	mod, err := fs.ReadFile(files, "components/"+name+".mod")
 	if err != nil {
@@ -103,8 +106,8 @@ func readModule(files fs.FS, name string) (*module, error) {
 	return m, nil
 }
 
-// requires is the version of a module that m requires: the one place where a
-// component's version is written down.
+// requires returns the version at which m requires the module path. Recipes take their version from it, so that the
+// version is written down only once.
 func (m *module) requires(path string) (string, error) {
 	f, err := modfile.ParseLax("go.mod", m.Mod, nil)
 	if err != nil {

@@ -10,19 +10,25 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/gotool"
 )
 
+// This file lists the build recipes for the software that a lab's cluster is installed from. The output of one
+// recipe is called a set. Each function named …Set returns a recipe: what to compile, and how to package it (pack)
+// under the file names of the upstream release. See recipe.go for the fields. The parameter files holds the go.mod
+// files in examples/lab/components, which pin the versions.
+
 const (
 	mib = int64(1) << 20
 	gib = int64(1) << 30
 )
 
-// stripped drops symbols and debug information, a third of a program's size.
+// stripped has the linker flags that drop symbols and debug information, a third of a program's size.
 const stripped = "-s -w"
 
-// nextPatch is the prefix of the sets that hold the next patch release of another set. Only
-// the soak test of upgrades uses them.
+// nextPatch is the name prefix of the sets that hold the next patch release of another set. Only the long-running
+// upgrade test (make soak) uses them.
 const nextPatch = "next-"
 
-// named binds a recipe that exists in several versions to the module of one of them.
+// named fixes the name argument of a recipe function that serves several versions. The name selects the file
+// NAME.mod, and with it the version.
 func named(name string, set func(fs.FS, string) (recipe, error)) func(fs.FS) (recipe, error) {
 	return func(files fs.FS) (recipe, error) { return set(files, name) }
 }
@@ -36,7 +42,7 @@ func recipes(files fs.FS) ([]recipe, error) {
 	if err != nil {
 		return nil, fmt.Errorf("component modules: %w", err)
 	}
-	for _, file := range kubernetes { // another version is one more module
+	for _, file := range kubernetes { // each file pins one version of Kubernetes
 		name := strings.TrimSuffix(path.Base(file), ".mod")
 		makers = append(makers, named(name, kubernetesSet))
 	}
@@ -57,8 +63,8 @@ func recipes(files fs.FS) ([]recipe, error) {
 	return append(all, images...), nil
 }
 
-// moduleSet returns the base recipe for a set compiled from a tool module. The set takes its version from
-// the dependency named by main.
+// moduleSet returns the base recipe for a set that is compiled from the tool directives in NAME.mod. The set's
+// version is that of the required module whose path is main.
 func moduleSet(files fs.FS, name, main string, builds ...gotool.Build) (recipe, error) {
 	m, err := readModule(files, name)
 	if err != nil {
@@ -71,6 +77,7 @@ func moduleSet(files fs.FS, name, main string, builds ...gotool.Build) (recipe, 
 	return recipe{name: name, version: strings.TrimPrefix(version, "v"), module: m, builds: builds}, nil
 }
 
+// pauseSet compiles drover-lab's own pause program, which runs in every pod's sandbox container.
 func pauseSet(files fs.FS) (recipe, error) {
 	m, err := readModule(files, "pause")
 	if err != nil {
@@ -145,7 +152,7 @@ func etcdSet(files fs.FS, name string) (recipe, error) {
 		Sums:      github("etcd-io/etcd", tag, "SHA256SUMS"),
 	}}
 	r.pack = func(_ context.Context, w *work) error {
-		// The module's path makes the program "server"; the release calls it etcd.
+		// go build names the binary "server", after its module path. The release calls it etcd.
 		if err := w.rename("server", "etcd"); err != nil {
 			return err
 		}

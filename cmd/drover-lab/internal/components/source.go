@@ -13,6 +13,9 @@ import (
 	"github.com/droverctl/drover/examples/lab"
 )
 
+// This file has the checks by which `drover-lab up` chooses the source of its components (Kubernetes, etcd and the
+// other software of a cluster): the cache, a download, or the compiler.
+
 // Complete reports whether all default components are cached, so that Build would have nothing to do. It checks
 // for downloaded components if d is set, and for compiled ones if d is nil.
 func Complete(ctx context.Context, cache Cache, d *Download) (bool, error) {
@@ -28,14 +31,15 @@ func Complete(ctx context.Context, cache Cache, d *Download) (bool, error) {
 	}
 	sets, err := b.plan()
 	for _, s := range sets {
-		if s.record == nil {
+		if s.record == nil { // not cached
 			return false, err
 		}
 	}
 	return err == nil, err
 }
 
-// Reachable sends a small request to each download host and returns the first error.
+// Reachable reports whether components can be downloaded. It sends one small request to each web server and
+// registry that they come from, and returns the first error.
 func (d Download) Reachable(ctx context.Context) error {
 	all, err := recipes(lab.Components)
 	if err != nil {
@@ -49,7 +53,7 @@ func (d Download) reachable(ctx context.Context, all []recipe) error {
 	asked := map[string]bool{}
 	for _, r := range all {
 		if r.optional {
-			continue
+			continue // not downloaded by default
 		}
 		for _, file := range r.releases {
 			host, _, _ := strings.Cut(file.Path, "/")
@@ -57,6 +61,7 @@ func (d Download) reachable(ctx context.Context, all []recipe) error {
 				continue
 			}
 			asked[host] = true
+			// Prefer the checksum file, which is small.
 			if err := source.Has(ctx, cmp.Or(file.Sums, file.Path)); err != nil {
 				return err
 			}

@@ -20,6 +20,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/tree"
 )
 
+// This file has the steps that build recipes use to produce a set. A set is a group of release files and container
+// images, such as those of etcd, that is cached as a unit and served by a lab's mirror.
+
 // work is a set being put together, in a directory that will be the set's:
 //
 //	files/    release files, under their mirror paths
@@ -30,10 +33,10 @@ import (
 type work struct {
 	recipe    recipe
 	dir       string
-	needs     map[string]string // set → its directory
+	needs     map[string]string // directories of the finished sets, by name
 	toolchain gotool.Toolchain
-	say       func(string)
-	record    record
+	say       func(string) // reports a line of progress
+	record    record       // the set's manifest so far
 }
 
 func (w *work) bin(name string) string { return filepath.Join(w.dir, "bin", name) }
@@ -51,7 +54,7 @@ func (w *work) goTool() gotool.Go {
 	return gotool.Go{Toolchain: w.toolchain, Scratch: w.scratch("tmp"), Line: w.say}
 }
 
-// log returns a writer that reports each line as progress.
+// log is a writer that reports each line as progress.
 type log struct{ say func(string) }
 
 func (l log) Write(p []byte) (int, error) {
@@ -85,7 +88,7 @@ func (w *work) compile(ctx context.Context) error {
 	return nil
 }
 
-// moduleDir is where the sources of a module that was compiled are.
+// moduleDir returns the source directory of a Go module that the recipe's go.mod requires. Call it after compile.
 func (w *work) moduleDir(ctx context.Context, path string) (string, error) {
 	return w.goTool().ModuleDir(ctx, w.scratch("module"), path)
 }
@@ -211,7 +214,8 @@ func (w *work) saveImage(name string, img v1.Image) error {
 	return nil
 }
 
-// finish removes temporary files and checks that all declared releases and images exist.
+// finish removes temporary files and the programs that the recipe does not keep. It checks that all release files
+// and images that the recipe declares were produced.
 func (w *work) finish() error {
 	if err := os.RemoveAll(w.scratch("")); err != nil {
 		return err

@@ -42,9 +42,9 @@ type Options struct {
 	Log io.Writer
 }
 
-// Bootstrap makes a Debian root at target: a tarball when target ends in .tar,
-// else a directory. A target that exists is an error; on any error the target
-// is removed again. Scratch files lie in target's directory.
+// Bootstrap creates a Debian root file system at target with mmdebstrap: a tarball if target ends in .tar,
+// otherwise a directory. The target must not exist, and is removed if mmdebstrap fails. Temporary files go into the
+// parent directory of target.
 func Bootstrap(ctx context.Context, target string, o Options) error {
 	if o.Suite == "" {
 		return fmt.Errorf("debian root %s: no suite is given", target)

@@ -11,7 +11,9 @@ import (
 	"time"
 )
 
-// Missing are those of the packages that are not installed on this machine.
+// This file installs Debian packages on the machine that runs drover-lab.
+
+// Missing returns those of the packages that are not installed, sorted.
 func Missing(ctx context.Context, packages []string) ([]string, error) {
 	var missing []string
 	for _, p := range packages {
@@ -19,7 +21,7 @@ func Missing(ctx context.Context, packages []string) ([]string, error) {
 		if err != nil && ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		if string(out) != "installed" { // an unknown package is an error of dpkg-query
+		if string(out) != "installed" { // dpkg-query fails for an unknown package, which counts as missing
 			missing = append(missing, p)
 		}
 	}
@@ -40,8 +42,8 @@ const patience = 15 * time.Minute
 // retryEvery is how often a lock that another package manager holds is tried again.
 const retryEvery = 2 * time.Second
 
-// Install installs packages on this machine, without recommended ones, which might start services.
-// If another package manager holds the lock, it calls waiting once and waits.
+// Install installs packages on this machine, without recommended ones, which might start services. If another
+// package manager holds the apt or dpkg lock, Install calls the function waiting once, and retries.
 func Install(ctx context.Context, packages []string, waiting func(holder string)) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -81,8 +83,8 @@ func aptGet(ctx context.Context, args []string) (string, error) {
 	return out.String(), err
 }
 
-// lockHolder is the process that apt-get says holds a lock it needs, as in
-// "process 4711 (apt-get)"; "" when it failed for another reason.
+// lockHolder returns the holder of the lock that apt-get's output complains about, as in "process 4711 (apt-get)".
+// It returns "" if apt-get failed for another reason.
 func lockHolder(out string) string {
 	for line := range strings.Lines(out) {
 		if !strings.HasPrefix(line, "E: Could not get lock ") {

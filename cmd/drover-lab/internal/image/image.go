@@ -18,6 +18,9 @@ import (
 	"github.com/droverctl/drover/examples/lab"
 )
 
+// This file builds and caches the Debian root file systems (images) that a lab's machines boot from. They are not
+// container images. Their package lists and setup scripts are embedded from examples/lab/machine.
+
 // Kind is which image a machine is made from.
 type Kind string
 
@@ -25,13 +28,13 @@ type Kind string
 const (
 	Host   Kind = "host"   // kube-masters and kube-nodes
 	Host13 Kind = "host13" // like Host, but with Debian 13
-	Router Kind = "router" // routers and their clients
+	Router Kind = "router" // the routers that stand in for BIG-IPs, and their test clients
 	Puppet Kind = "puppet" // the Puppet server
 )
 
 // Image is a root file system in the cache.
 type Image struct {
-	Rootfs string // read-only lower layer of a machine
+	Rootfs string // directory that machines use as their read-only overlayfs layer
 	Apt    string // directory of the matching apt repository; "" if the image has none
 }
 
@@ -97,11 +100,13 @@ func open(dir string) (Image, bool) {
 // recipe is all that an image's content depends on.
 type recipe struct {
 	kind     Kind
-	packages []string
+	packages []string          // Debian packages to install
 	files    map[string][]byte // scripts and lists, by name
-	order    []string          // names of files, sorted
+	order    []string          // the keys of files, in a fixed order for hashing
 }
 
+// readRecipe reads the package lists and setup scripts of an image. apt.packages is special: it lists the packages
+// that the lab's apt repository offers, not packages to install.
 func readRecipe(kind Kind) (recipe, error) {
 	r := recipe{kind: kind, files: map[string][]byte{}}
 	names := []string{"apt.packages", "common.sh", string(kind) + ".packages", string(kind) + ".sh"}
@@ -140,6 +145,7 @@ func (r recipe) dir(cache string) string {
 	return filepath.Join(cache, "images", string(r.kind)+"-"+r.key())
 }
 
+// key returns a hash of the recipe, so that a changed recipe gets a new cache directory.
 func (r recipe) key() string {
 	h := sha256.New()
 	fmt.Fprintf(h, "suite %s\n", r.suite())
@@ -212,8 +218,9 @@ func takeRepository(rootfs, repo string) error {
 	return os.Remove(filepath.Join(repo, "stanzas"))
 }
 
-// packagesIndex converts apt's package descriptions (stanzas) to the index of a flat repository. It rewrites
-// each Filename field to name the file in the index's directory.
+// packagesIndex converts apt's package descriptions (stanzas) to the index of a flat repository. It rewrites each
+// Filename field to name the file in the index's directory. find returns the name of the file that matches a glob
+// there.
 func packagesIndex(stanzas string, find func(glob string) (string, error)) (string, error) {
 	var b strings.Builder
 	for stanza := range strings.SplitSeq(strings.TrimSpace(stanzas), "\n\n") {

@@ -11,6 +11,8 @@ import (
 // shell. A nil filter keeps all output.
 type filter func(text string) string
 
+// parseFilter splits line at "|" into the command and its filter. n is the line number, for errors. The filter's
+// keyword may be abbreviated, and is followed by a regular expression.
 func parseFilter(n int, line string) (string, filter, error) {
 	command, rest, ok := strings.Cut(line, "|")
 	if !ok {
@@ -33,6 +35,7 @@ func parseFilter(n int, line string) (string, filter, error) {
 	case strings.HasPrefix("exclude", w) && len(w) > 0:
 		return command, lineFilter(func(s string) bool { return !re.MatchString(s) }), nil
 	case strings.HasPrefix("begin", w):
+		// "begin" keeps everything from the first matching line on. Each use of the filter starts afresh.
 		begun := func() func(string) bool {
 			seen := false
 			return func(s string) bool { seen = seen || re.MatchString(s); return seen }

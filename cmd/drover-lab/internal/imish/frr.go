@@ -37,6 +37,7 @@ func (v Vtysh) Show(ctx context.Context, command string) (string, error) {
 // Apply implements [FRR].
 func (v Vtysh) Apply(ctx context.Context, script string) (string, string, error) {
 	stdout, stderr, err := v.run(ctx, script, "-f", "/dev/stdin")
+	// vtysh also exits with an error if it only rejected some lines. It then prints "line N: …" for each.
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && strings.Contains(stderr, "line ") {
 		err = nil // refused lines, which the caller reads from the output
 	}

@@ -17,10 +17,13 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/zebos"
 )
 
+// This file is the entry point of the emulated imish. On a BIG-IP, imish is the shell of the routing suite ZebOS.
+// On a lab router, this emulation accepts the same commands and runs them on FRRouting (FRR).
+
 // Shell is one invocation of imish.
 type Shell struct {
 	FRR      FRR
-	Hostname string
+	Hostname string // shown in the prompt
 	Stdin    io.Reader
 	Stdout   io.Writer
 	Stderr   io.Writer
@@ -70,6 +73,7 @@ func (s Shell) Run(ctx context.Context, args []string) int {
 		fmt.Fprintf(s.Stderr, "imish: unexpected argument %q\n", flags.Arg(0))
 		return 64
 	}
+	// A route domain is a BIG-IP's separate routing instance, like a VRF.
 	if *domain != "0" {
 		fmt.Fprintf(s.Stdout, "Dynamic routing is not enabled for route domain %s.\n", *domain)
 		return 1
@@ -84,6 +88,8 @@ func (s Shell) Run(ctx context.Context, args []string) int {
 	return 0
 }
 
+// run executes the file of -f in configuration mode, and then the commands of -e in privileged (enabled) mode. With
+// neither, it reads standard input and starts unprivileged.
 func (s Shell) run(ctx context.Context, file string, commands []string) error {
 	if file == "" && len(commands) == 0 {
 		if s.Terminal {
@@ -111,7 +117,8 @@ func (s Shell) run(ctx context.Context, file string, commands []string) error {
 	return s.batch(ctx, &reader{frr: s.FRR, mode: enabled}, commands)
 }
 
-// batch applies all of the lines or, when one is unknown, none.
+// batch parses all lines first, and executes none if any is invalid. A line that only FRR rejects does not stop the
+// others.
 func (s Shell) batch(ctx context.Context, r *reader, lines []string) error {
 	steps, err := r.plan(ctx, lines)
 	if err != nil {
@@ -133,7 +140,8 @@ func (s Shell) batch(ctx context.Context, r *reader, lines []string) error {
 
 func (s Shell) runner() runner { return runner{frr: s.FRR, stdout: s.Stdout, stderr: s.Stderr} }
 
-// complain prints line errors in ZebOS's format, and again with details on stderr.
+// complain prints the syntax errors in err in ZebOS's format, and again with details on stderr, and returns
+// errRefused. Any other error is returned as it is.
 func (s Shell) complain(err error) error {
 	errs := []error{err}
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
@@ -156,7 +164,7 @@ func (s Shell) interact(ctx context.Context) error {
 	r := &reader{frr: s.FRR}
 	in := bufio.NewScanner(s.Stdin)
 	in.Buffer(nil, maxLine)
-	for n := 1; !r.left; n++ {
+	for n := 1; !r.left; n++ { // until an exit command ends the session
 		prompt := s.prompt(r)
 		io.WriteString(s.Stdout, prompt)
 		if !in.Scan() {
@@ -179,7 +187,7 @@ func (s Shell) interact(ctx context.Context) error {
 	return nil
 }
 
-// prompt is the host, the route domain and the mode.
+// prompt returns the host name, the route domain and the mode, as in "f5-a[0](config)#".
 func (s Shell) prompt(r *reader) string {
 	p := s.Hostname + "[0]"
 	switch {
@@ -193,6 +201,7 @@ func (s Shell) prompt(r *reader) string {
 	return p + "#"
 }
 
+// maxLine is the maximum length of an input line, in bytes.
 const maxLine = 1 << 20
 
 func readLines(r io.Reader) ([]string, error) {

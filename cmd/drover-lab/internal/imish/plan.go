@@ -10,21 +10,24 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/zebos"
 )
 
+// This file parses the input of the emulated imish, the shell of the BIG-IP's routing suite ZebOS, into steps.
+// run.go executes the steps on FRRouting (FRR), which a lab router runs instead of ZebOS.
+
 // mode is the command mode, as shown in the prompt.
 type mode int
 
 const (
-	view mode = iota
-	enabled
-	configuring
+	view        mode = iota // unprivileged; the initial mode
+	enabled                 // privileged, after "enable"
+	configuring             // after "configure terminal"
 )
 
-// reader turns lines into steps. It follows the modes, and asks FRR for its
-// configuration when the first configuration line needs it.
+// reader turns lines into steps, and tracks the mode. At the first configuration line it reads FRR's running
+// configuration, because the validity of a line can depend on it.
 type reader struct {
 	frr    FRR
 	mode   mode
-	parser *zebos.Parser // while configuring
+	parser *zebos.Parser // nil before the first configuration line
 	left   bool          // an exit command has ended the session
 }
 
@@ -32,10 +35,11 @@ type reader struct {
 type step struct {
 	config  []zebos.Statement
 	command *zebos.Command
-	filter  filter
+	filter  filter // for the command's output, as in "| include"; may be nil
 }
 
-// read takes line n. A line without effect is the zero step.
+// read parses line number n. It returns the zero step if there is nothing to execute, as for a comment or a change
+// of mode.
 func (r *reader) read(ctx context.Context, n int, line string) (step, error) {
 	line = strings.TrimRight(line, "\r\n")
 	trimmed := strings.TrimSpace(line)
@@ -52,6 +56,7 @@ func (r *reader) read(ctx context.Context, n int, line string) (step, error) {
 	return r.exec(n, line)
 }
 
+// configure parses a line in configuration mode. There, the prefix "do" runs a command of the other modes.
 func (r *reader) configure(ctx context.Context, n int, line string) (step, error) {
 	if r.parser == nil {
 		text, err := r.frr.Show(ctx, "show running-config")
@@ -72,6 +77,7 @@ func (r *reader) configure(ctx context.Context, n int, line string) (step, error
 	if c, execErr := zebos.ParseExec(n, line, true); execErr == nil {
 		switch c.Verb {
 		case zebos.Exit:
+			// exit leaves the current block or, at the top level, configuration mode.
 			if !r.parser.Leave() {
 				r.mode = enabled
 			}
@@ -85,6 +91,7 @@ func (r *reader) configure(ctx context.Context, n int, line string) (step, error
 	return step{}, err
 }
 
+// exec parses a command that is not configuration, such as "show" or "enable". Changes of mode take effect here.
 func (r *reader) exec(n int, line string) (step, error) {
 	command, f, err := parseFilter(n, line)
 	if err != nil {
@@ -106,7 +113,7 @@ func (r *reader) exec(n int, line string) (step, error) {
 		}
 	case zebos.Exit:
 		r.left = true
-	case zebos.TerminalLength:
+	case zebos.TerminalLength: // accepted and ignored: the output is never paged
 	default:
 		return step{command: &c, filter: f}, nil
 	}
@@ -127,6 +134,7 @@ func (r *reader) plan(ctx context.Context, lines []string) ([]step, error) {
 		case err != nil:
 			return nil, fmt.Errorf("line %d: %w", i+1, err)
 		}
+		// Merge consecutive configuration lines into one step, so that FRR gets them as one script.
 		if last := len(steps) - 1; s.config != nil && last >= 0 && steps[last].command == nil {
 			steps[last].config = append(steps[last].config, s.config...)
 		} else if s.config != nil || s.command != nil {

@@ -31,6 +31,8 @@ func (r runner) step(ctx context.Context, s step) (bool, error) {
 	return true, err
 }
 
+// apply translates configuration lines and sends them to FRR. It prints the lines that FRR rejects, and returns
+// false if there are any.
 func (r runner) apply(ctx context.Context, statements []zebos.Statement) (bool, error) {
 	script := zebos.NewScript(statements)
 	if script.Empty() {
@@ -43,7 +45,7 @@ func (r runner) apply(ctx context.Context, statements []zebos.Statement) (bool, 
 	refusals := script.Refusals(stdout, stderr)
 	for _, x := range refusals {
 		fmt.Fprintf(r.stdout, "%% %s\n", x.Reason)
-		if x.Line == 0 {
+		if x.Line == 0 { // FRR gave no line number
 			fmt.Fprintf(r.stderr, "imish: refused: %s\n", x.Reason)
 			continue
 		}
@@ -87,6 +89,7 @@ func (r runner) answer(ctx context.Context, c zebos.Command) (string, error) {
 	return "", nil // the parser has already handled commands that change the mode
 }
 
+// running answers "show running-config", for the whole configuration or for its BGP block.
 func (r runner) running(ctx context.Context, c zebos.Command) (string, error) {
 	text, err := r.frr.Show(ctx, "show running-config")
 	if err != nil {
@@ -102,7 +105,8 @@ func (r runner) running(ctx context.Context, c zebos.Command) (string, error) {
 	return running.String(), nil
 }
 
-// render runs FRR commands and converts their output to ZebOS's format.
+// render runs FRR commands and converts their output to ZebOS's format with the function as, which receives one
+// JSON document per command.
 func (r runner) render(ctx context.Context, as func(docs ...[]byte) (string, error), commands ...string) (string, error) {
 	var docs [][]byte
 	for _, c := range commands {
@@ -115,6 +119,7 @@ func (r runner) render(ctx context.Context, as func(docs ...[]byte) (string, err
 	return as(docs...)
 }
 
+// one adapts a converter of a single document for render.
 func one(f func([]byte) (string, error)) func(docs ...[]byte) (string, error) {
 	return func(docs ...[]byte) (string, error) { return f(docs[0]) }
 }

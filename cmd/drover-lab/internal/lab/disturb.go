@@ -7,6 +7,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 )
 
+// This file injects network faults into a lab: partitions (Cut, Heal) and bandwidth limits (Shape). Each method
+// first opens and locks the lab with l.change.
+
 // Cut blocks traffic between the parties a and b of the named lab. A party is a network endpoint, such as a
 // machine or the mirror. If b is network.Everyone, a is isolated completely.
 func (l Labs) Cut(ctx context.Context, name, a, b string) error {
@@ -32,6 +35,7 @@ func (l Labs) Heal(ctx context.Context, name, a, b string) error {
 	if err != nil {
 		return err
 	}
+	// The extra cut makes Heal fail for an unknown name a, even if there are no cuts.
 	for _, c := range append(cuts, network.Cut{A: a, B: b}) {
 		if c.A != a && c.B != a {
 			continue
@@ -55,7 +59,7 @@ func (l Labs) Shape(ctx context.Context, name, party string, rate network.Rate) 
 		if err != nil {
 			return err
 		}
-		if !on { // it has no links to limit until it is switched on
+		if !on { // a machine that is off has no links; the saved rate is applied when it starts
 			return machine.SaveRate(h.dir, party, rate)
 		}
 	}

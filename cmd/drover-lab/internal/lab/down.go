@@ -13,6 +13,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file implements `drover-lab down`, which removes a lab (a group of systemd-nspawn machines and their
+// network), and `drover-lab power`, which starts and stops its machines.
+
 // Down removes a lab's processes, mounts, namespaces, control groups and files. It needs only the
 // name, so it also cleans up after a killed command. A lab that does not exist is not an error.
 func (l Labs) Down(ctx context.Context, name string) error {
@@ -38,6 +41,7 @@ func (l Labs) Down(ctx context.Context, name string) error {
 	if err := errors.Join(network.Destroy(ctx, name), tree.Kill(ctx, group)); err != nil {
 		return fmt.Errorf("lab %q: %w", name, err)
 	}
+	// Destroy the network again: a machine's supervisor may have recreated a part before it was killed.
 	if err := network.Destroy(ctx, name); err != nil {
 		return fmt.Errorf("lab %q: %w", name, err)
 	}
@@ -47,8 +51,8 @@ func (l Labs) Down(ctx context.Context, name string) error {
 	if err := os.RemoveAll(dir.Path()); err != nil {
 		return fmt.Errorf("lab %q: %w", name, err)
 	}
-	if tree.RemoveIfEmpty(machine.LabsGroup) { // otherwise other labs still use it
-		_ = os.Remove("/run/systemd/nspawn") // empty, and remade by the next nspawn
+	if tree.RemoveIfEmpty(machine.LabsGroup) { // succeeds only if this was the last lab
+		_ = os.Remove("/run/systemd/nspawn") // only if empty; the next boot of a machine recreates it
 	}
 	l.say("lab %q: gone", name)
 	return verifyRemoved(ctx, tree, name)
@@ -100,7 +104,7 @@ func (l Labs) Power(ctx context.Context, name string, verb Power, machines []str
 		case PowerOff:
 			return p.Stop(ctx)
 		case PowerKill:
-			return p.Cut(ctx)
+			return p.Cut(ctx) // cuts the power
 		case PowerOn:
 			if err := p.Start(ctx); err != nil {
 				return err

@@ -20,9 +20,9 @@ import (
 // Labs manages the labs on this machine. A lab is a group of systemd-nspawn machines and their network, created
 // from a drover inventory.
 type Labs struct {
-	Root     state.Root
-	Cache    string    // images and components
-	Progress io.Writer // receives progress messages
+	Root     state.Root // the directory that holds one subdirectory per lab
+	Cache    string     // cache directory for machine images and the cluster's software
+	Progress io.Writer  // receives progress messages
 }
 
 // lockPatience is how long a command waits for another command on the same lab.
@@ -33,13 +33,14 @@ func (l Labs) say(format string, args ...any) {
 	fmt.Fprintf(l.Progress, format+"\n", args...)
 }
 
-// Find returns the named lab or, without a name, the only one.
+// Find returns name if it is set, and otherwise the name of the only lab on this machine.
 func (l Labs) Find(name string) (string, error) {
 	if name != "" {
 		return name, nil
 	}
 	names, err := l.Root.Labs()
 	if err == nil && len(names) == 0 {
+		// A lab whose `up` was killed early has only a lock file. `down` must still find it.
 		names, err = l.Root.Begun()
 	}
 	if err != nil {
@@ -57,11 +58,12 @@ func (l Labs) Find(name string) (string, error) {
 
 // handle is an opened lab.
 type handle struct {
-	dir  state.Dir
-	lab  topology.Lab
-	tree cgroup.Tree
+	dir  state.Dir    // the lab's files
+	lab  topology.Lab // its machines, networks and addresses
+	tree cgroup.Tree  // this machine's cgroup hierarchies
 }
 
+// open loads the saved topology of a lab, without locking the lab. An empty name selects the only lab.
 func (l Labs) open(name string) (handle, error) {
 	if os.Geteuid() != 0 {
 		return handle{}, errors.New("drover-lab works on machines, and is not root: run it as root, as in `sudo drover-lab …`")
@@ -78,7 +80,8 @@ func (l Labs) open(name string) (handle, error) {
 	return h, err
 }
 
-// change opens and locks a lab; done releases the lock.
+// change opens and locks a lab for a command that modifies it. The parameter what names that command to processes
+// that wait for the lock. done releases the lock.
 func (l Labs) change(ctx context.Context, name, what string) (h handle, done func(), err error) {
 	if h, err = l.open(name); err != nil {
 		return h, nil, err
@@ -92,6 +95,7 @@ func (l Labs) change(ctx context.Context, name, what string) (h handle, done fun
 		lock.Unlock()
 		return h, nil, err
 	}
+	// Join the lab's cgroup, so that Down can kill any child process that outlives this command.
 	if err := h.tree.Enter(machine.WorkGroup(h.lab.Name)); err != nil {
 		lock.Unlock()
 		return h, nil, err

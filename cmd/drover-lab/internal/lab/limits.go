@@ -16,7 +16,7 @@ const inotifyFile = "/proc/sys/fs/inotify/max_user_instances"
 // instances cost nothing.
 const inotifyInstances = 8192
 
-// raiseLimits raises the inotify limit until the next boot.
+// raiseLimits raises the inotify limit until the next boot. file is inotifyFile, except in tests.
 func (l Labs) raiseLimits(file string) error {
 	content, err := os.ReadFile(file)
 	if err != nil {

@@ -26,12 +26,13 @@ import (
 )
 
 // This file runs a lab's mirror: the background process that serves release files, apt packages and container
-// images to the lab's machines.
+// images to the lab's machines. It also chooses where the components (Kubernetes, etcd and the other software of a
+// cluster) come from.
 
 // offer is the mirror's configuration file: the content to serve.
 type offer struct {
-	Set components.Set `json:"set"`
-	Apt string         `json:"apt"`
+	Set components.Set `json:"set"` // release files and container images
+	Apt string         `json:"apt"` // directory of the apt repository
 }
 
 func offerFile(dir state.Dir) string { return dir.Path("mirror", "offer.json") }
@@ -43,11 +44,13 @@ func (l Labs) components(ctx context.Context, o UpOptions) (components.Set, erro
 	if !o.SkipComponents {
 		return components.Build(ctx, cache, components.Options{Progress: l.ShowProgress, Download: o.Releases})
 	}
+	// Prefer a complete cache: first of compiled components (nil), then of downloaded ones ({}).
 	for _, from := range []*components.Download{nil, {}} {
 		if full, _ := components.Complete(ctx, cache, from); full {
 			return components.Build(ctx, cache, components.Options{Download: from})
 		}
 	}
+	// Otherwise serve the compiled components that happen to be cached.
 	sets, err := components.List(ctx, cache)
 	if err != nil {
 		return components.Set{}, err
@@ -63,11 +66,12 @@ func (l Labs) components(ctx context.Context, o UpOptions) (components.Set, erro
 // compiling is the processor time that compiling all components takes.
 const compiling = 35 * time.Minute
 
-// releases chooses the source of components, in this order: the cache, the requested mirror,
-// upstream, or the compiler (nil). full reports whether all of them are cached.
+// releases chooses the source of components, in this order: the cache, the mirror that the user asked for (wanted),
+// upstream, or the compiler. A nil from means compiled components. full reports whether all components of that
+// source are cached.
 func (l Labs) releases(ctx context.Context, wanted *components.Download) (from *components.Download, full bool, err error) {
 	cache := components.Cache{Dir: l.Cache}
-	for _, from := range []*components.Download{nil, {}} {
+	for _, from := range []*components.Download{nil, {}} { // compiled, then downloaded
 		// Ignore an error about compiled components: without a Go toolchain, downloaded ones may still be
 		// cached.
 		if full, err := components.Complete(ctx, cache, from); full || err != nil && from != nil {
@@ -93,7 +97,7 @@ func (l Labs) releases(ctx context.Context, wanted *components.Download) (from *
 // ShowProgress prints an event of a component build.
 func (l Labs) ShowProgress(e components.Event) {
 	switch e.Kind {
-	case components.Cached:
+	case components.Cached: // not worth a message
 	case components.Started:
 		l.say("component %s %s: %s", e.Set, e.Version, e.Line)
 	case components.Waiting, components.Progressed:
@@ -113,7 +117,8 @@ func (l Labs) imagesCached(lab topology.Lab) (bool, error) {
 	return true, nil
 }
 
-// startMirror starts the mirror, unless it already serves the same content.
+// startMirror starts the mirror, unless it already serves the same content. m holds that content. The mirror is
+// this binary, run in a network namespace and a cgroup of its own.
 func startMirror(ctx context.Context, h handle, m made) error {
 	content, err := json.Marshal(offer{Set: m.set, Apt: m.images[image.Host].Apt})
 	if err != nil {
@@ -192,7 +197,8 @@ func registryAddress(lab topology.Lab) string {
 	return netip.AddrPortFrom(lab.Mirror, topology.RegistryPort).String()
 }
 
-// Served is the local file of a component that the lab's mirror serves.
+// Served returns the local path of the release file that the lab's mirror serves for a component, such as
+// "kubectl".
 func Served(dir state.Dir, component string) (string, error) {
 	o, err := readOffer(dir)
 	if err != nil {

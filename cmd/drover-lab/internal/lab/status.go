@@ -11,22 +11,22 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// Status is the current state of a lab. Within one schema version, its JSON fields may be added but never
-// changed.
+// Status is the current state of a lab (a group of local machines and their network), as `drover-lab status` shows
+// it. Within one schema version, its JSON fields may be added but never changed.
 type Status struct {
 	SchemaVersion int             `json:"schema_version"`
 	Lab           string          `json:"lab"`
-	Inventory     string          `json:"inventory"`
-	Cgroups       string          `json:"cgroups"`
-	Network       string          `json:"network"`
-	Admin         string          `json:"admin"`
+	Inventory     string          `json:"inventory"` // path of the inventory it was created from
+	Cgroups       string          `json:"cgroups"`   // this machine's cgroup version, such as "v2"
+	Network       string          `json:"network"`   // CIDR of the lab's main network
+	Admin         string          `json:"admin"`     // this machine's address on that network
 	Gateway       string          `json:"gateway"`
-	MirrorURL     string          `json:"mirror_url"`
-	Registry      string          `json:"registry"`
-	MirrorUp      bool            `json:"mirror_up"`
-	SSHConfig     string          `json:"ssh_config"`
+	MirrorURL     string          `json:"mirror_url"` // the lab's server of release files
+	Registry      string          `json:"registry"`   // HOST:PORT of the lab's image registry
+	MirrorUp      bool            `json:"mirror_up"`  // both the mirror and the registry respond
+	SSHConfig     string          `json:"ssh_config"` // path of the ssh_config for the machines
 	Machines      []MachineStatus `json:"machines"`
-	Cuts          []network.Cut   `json:"cuts"`
+	Cuts          []network.Cut   `json:"cuts"` // active network partitions
 }
 
 // MachineStatus is one machine of a Status.

@@ -24,6 +24,10 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file implements `drover-lab up`, which creates a lab: systemd-nspawn machines for the hosts of an inventory,
+// their network, and a mirror. Here, an image is a machine's root file system, and components are the cluster's
+// software (Kubernetes, etcd and others), which the mirror serves.
+
 // UpOptions say which lab to bring up.
 type UpOptions struct {
 	Name           string // of the lab
@@ -52,7 +56,7 @@ func (l Labs) Up(ctx context.Context, o UpOptions) error {
 		return fmt.Errorf("lab %q: %w", o.Name, err)
 	}
 	defer lock.Unlock()
-	// Plan again, now that the lock is held.
+	// Plan again: another command may have changed the lab before the lock was taken.
 	if h, err = l.plan(o); err != nil {
 		return err
 	}
@@ -89,20 +93,20 @@ func (l Labs) plan(o UpOptions) (handle, error) {
 	return h, err
 }
 
-// prepareThisMachine chooses the source of components, installs missing packages and runs the
-// preflight checks. It runs before any part of the lab is created.
+// prepareThisMachine chooses the source of components and stores it in o.Releases, installs missing packages and
+// runs the preflight checks. It runs before any part of the lab is created.
 func (l Labs) prepareThisMachine(ctx context.Context, lab topology.Lab, o *UpOptions) error {
 	if err := preflight.Root(); err != nil {
 		return err
 	}
 	wanted := labTools()
-	full := o.SkipComponents
+	full := o.SkipComponents // no component has to be downloaded or compiled
 	if !o.SkipComponents {
 		var err error
 		if o.Releases, full, err = l.releases(ctx, o.Releases); err != nil {
 			return err
 		}
-		if o.Releases == nil && !full {
+		if o.Releases == nil && !full { // components will be compiled
 			wanted = append(wanted, components.AptPackages()...)
 		}
 	}
@@ -124,6 +128,7 @@ func (l Labs) InstallTools(ctx context.Context) error {
 	return l.install(ctx, components.AptPackages())
 }
 
+// labTools returns the Debian packages that this machine needs to run a lab.
 func labTools() []string {
 	packages := []string{"debian-archive-keyring"} // needed to build Debian images, even on Ubuntu
 	for _, pkg := range preflight.Tools() {
@@ -237,6 +242,7 @@ func build(ctx context.Context, h handle, m made) error {
 
 func (m made) imageOf(mc topology.Machine) image.Image { return m.images[kindOf(mc)] }
 
+// kindOf returns the image that a machine boots from.
 func kindOf(mc topology.Machine) image.Kind {
 	switch {
 	case mc.Role == topology.Router || mc.Role == topology.Client:

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// BusyError means that another process holds the lock.
+// BusyError means that another process holds the lock. Holder is that process's command and PID.
 type BusyError struct{ Holder string }
 
 func (e *BusyError) Error() string {
@@ -22,8 +22,9 @@ func (e *BusyError) Error() string {
 // Lock is a lock that is held.
 type Lock struct{ file *os.File }
 
-// Acquire takes the lock at path. It waits up to patience, and then returns a *BusyError. The
-// kernel releases the lock when the process exits. what describes the holder to waiting processes.
+// Acquire takes the lock at path. It waits up to patience, and then returns a *BusyError. The kernel releases the
+// lock when the process exits. The parameter what, such as "up", is written into the file, so that waiting
+// processes can name the holder.
 func Acquire(ctx context.Context, path, what string, patience time.Duration) (*Lock, error) {
 	deadline := time.Now().Add(patience)
 	for {
@@ -86,8 +87,7 @@ func tryLock(path, what string) (*Lock, string, error) {
 // Unlock frees the lock and leaves the file.
 func (l *Lock) Unlock() error { return l.file.Close() }
 
-// Remove releases the lock and deletes its file. A waiting process detects that and creates a new
-// file.
+// Remove releases the lock and deletes its file. A waiting process then locks a new file.
 func (l *Lock) Remove() error {
 	return errors.Join(os.Remove(l.file.Name()), l.file.Close())
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file writes what ssh needs to log in to a lab's machines: a key pair, known_hosts and ssh_config.
+
 // EnsureKey generates the SSH key pair for logging in to the lab's machines, unless it exists.
 func EnsureKey(dir state.Dir, lab string) error {
 	if _, err := os.Stat(dir.Key() + ".pub"); err == nil {
@@ -49,12 +51,14 @@ Host *
   KexAlgorithms curve25519-sha256
 `, lab.Name, dir.SSHConfig(), dir.Key(), dir.KnownHosts())
 	for _, m := range lab.Machines {
+		// "upper" is the machine's writable overlayfs layer.
 		key, err := os.ReadFile(dir.Machine(m.Name, "upper/etc/ssh/ssh_host_ed25519_key.pub"))
 		if err != nil {
 			return fmt.Errorf("%s: its host key: %w", m.Name, err)
 		}
 		fmt.Fprintf(&known, "%s,%s %s\n", m.Name, m.Address(), strings.TrimSpace(string(key)))
 		fmt.Fprintf(&config, "\nHost %s %s\n  HostName %s\n  User %s\n", m.Name, m.Address(), m.Address(), m.User())
+		// A test client is on a separate network behind a router, so it is reached through that router.
 		if m.Role == topology.Client {
 			if router, ok := lab.RouterOf(m); ok {
 				fmt.Fprintf(&config, "  ProxyJump %s\n", router.Name)
@@ -74,6 +78,7 @@ func writeIfChanged(path, content string, mode fs.FileMode) error {
 	return renameio.WriteFile(path, []byte(content), mode)
 }
 
+// ownerOf returns the UID of a file's owner.
 func ownerOf(info fs.FileInfo) int {
 	if s, ok := info.Sys().(*syscall.Stat_t); ok {
 		return int(s.Uid)

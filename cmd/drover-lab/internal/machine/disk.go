@@ -16,18 +16,19 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// dataDirs are the directories a machine keeps on a real file system: container
-// images and databases do not work on an overlay.
+// dataDirs are the directories of a machine that are bind-mounted from the host instead of being part of its
+// overlayfs root: container images and databases do not work on an overlay.
 var dataDirs = [...]string{"/var/lib/containerd", "/var/lib/kubelet", "/var/lib/etcd"}
 
 // ops is the UID of the user "ops" in the machine images.
 const ops = 1000
 
-// file is one file of a machine that differs from its image.
+// file is a file that a machine has in addition to, or instead of, those of its image (the shared root file
+// system).
 type file struct {
 	path    string
 	mode    fs.FileMode
-	owner   int
+	owner   int // UID and GID
 	content string
 	link    bool // content is a symbolic link's target
 }
@@ -51,6 +52,7 @@ func prepare(dir state.Dir, lab topology.Lab, m topology.Machine, imageRootfs st
 	if err := os.RemoveAll(partial); err != nil {
 		return err
 	}
+	// These are the overlay's upper layer, its work directory and its mount point.
 	for _, d := range []string{"upper", "work", "root"} {
 		if err := os.MkdirAll(filepath.Join(partial, d), 0o755); err != nil {
 			return err
@@ -104,6 +106,8 @@ func identity(dir state.Dir, lab topology.Lab, m topology.Machine) ([]file, erro
 		// The mirror's packages come over the lab's own network, unsigned.
 		{path: "/etc/apt/sources.list", mode: 0o644, content: fmt.Sprintf("deb [trusted=yes] http://%s/apt ./\n", lab.Mirror)},
 	}
+	// A router stands in for a BIG-IP. It runs FRRouting for BGP, and spreads connections over equal-cost routes by
+	// their ports. connections.service keeps each connection on its first next hop, as a BIG-IP does.
 	if m.Role == topology.Router {
 		files = append(files,
 			file{path: "/etc/systemd/system/multi-user.target.wants/frr.service", content: "/lib/systemd/system/frr.service", link: true},

@@ -1,20 +1,22 @@
 package machine
 
-// LabsGroup is the control group of all labs.
+// LabsGroup is the cgroup of all labs. A lab is a group of local test machines. Every process of a lab runs in a
+// cgroup below this one, so that it can be found and killed.
 const LabsGroup = "/drover-lab"
 
 // LabGroup is the control group of everything a lab runs.
 func LabGroup(lab string) string { return LabsGroup + "/" + lab }
 
-// WorkGroup is the control group of the commands that change a lab, and of their orphans.
+// WorkGroup is the control group of the drover-lab commands that change a lab, and of any children they leave
+// behind.
 func WorkGroup(lab string) string { return LabGroup(lab) + "/work" }
 
-// Group returns the control group of the named machine or mirror. The prefix "party." prevents a collision
-// with WorkGroup.
+// Group returns the control group of party, which is the name of a machine or of the lab's mirror process. The
+// prefix "party." prevents a collision with WorkGroup.
 func Group(lab, party string) string { return LabGroup(lab) + "/party." + party }
 
-// keeperGroup and bootGroup split a machine's group: on cgroup v2 a group with
-// children that have controllers cannot hold processes itself.
+// keeperGroup returns the control group of the drover-lab process that supervises a machine. It is a subgroup
+// beside BootGroup, because on cgroup v2 a group whose children have controllers cannot hold processes itself.
 func keeperGroup(lab, party string) string { return Group(lab, party) + "/keeper" }
 
 // BootGroup returns the control group of the machine's PID 1 and its descendants.

@@ -17,6 +17,10 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file has the two background processes of a running lab machine. Keep (`drover-lab internal keep`) connects
+// the machine to the network and restarts it after a reboot. For each boot it starts Boot (`drover-lab internal
+// boot`), which mounts the disk and becomes systemd-nspawn.
+
 const (
 	// shutdownLimit is how long a clean shutdown may take.
 	shutdownLimit = 30 * time.Second
@@ -46,7 +50,7 @@ func Spawn(tree cgroup.Tree, group, log string, args ...string) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	// From here on it counts as running, also before it has done anything.
+	// Move the child here, so that it counts as running when Spawn returns: that state is read from the cgroup.
 	if err := tree.Move(group, cmd.Process.Pid); err != nil {
 		return errors.Join(err, cmd.Process.Kill())
 	}
@@ -71,16 +75,20 @@ func Keep(ctx context.Context, dir state.Dir, lab topology.Lab, m topology.Machi
 	}
 }
 
-// keepOnce runs the machine from power on until power off or reboot.
+// keepOnce runs the machine from power on until power off or reboot. status is rebootStatus after a reboot, and
+// otherwise 0.
 func keepOnce(ctx context.Context, dir state.Dir, lab topology.Lab, m topology.Machine) (status int, err error) {
+	// The network links must be removed even after ctx is canceled.
 	wiring := context.WithoutCancel(ctx)
 	if err := network.Attach(wiring, lab, m); err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, network.Detach(wiring, lab, m)) }()
+	// The links are new, so apply the machine's saved bandwidth limit again.
 	if err := reshape(wiring, dir, lab, m.Name); err != nil {
 		return 0, err
 	}
+	// A router stands in for a BIG-IP, and needs the emulation of its routing shell, imish.
 	if m.Role == topology.Router {
 		if err := installImish(dir, m); err != nil {
 			return 0, fmt.Errorf("%s: imish: %w", m.Name, err)
@@ -92,7 +100,7 @@ func keepOnce(ctx context.Context, dir state.Dir, lab topology.Lab, m topology.M
 	}
 	cmd := exec.CommandContext(ctx, self, "internal", "boot", "--state-dir", string(dir.Root), "--lab", lab.Name, m.Name) //nolint:gosec // ourselves
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	// nspawn passes SIGTERM on as an orderly halt.
+	// On SIGTERM, systemd-nspawn shuts the machine down cleanly.
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = shutdownLimit
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS}
@@ -127,6 +135,7 @@ func Boot(dir state.Dir, lab topology.Lab, m topology.Machine) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", m.Name, err)
 	}
+	// Make /sys and /proc/sys writable in the machine, and give it a cgroup namespace.
 	env := append(os.Environ(), "SYSTEMD_NSPAWN_API_VFS_WRITABLE=1", "SYSTEMD_NSPAWN_USE_CGNS=1", "TERM=dumb")
 	return fmt.Errorf("%s: %w", m.Name, syscall.Exec(nspawn, nspawnArgs(dir, lab, m, root), env))
 }
@@ -158,7 +167,8 @@ func assemble(dir state.Dir, m topology.Machine) (root string, err error) {
 	return root, purge(root, dir.Machine(m.Name, "purged"), m.Without)
 }
 
-// purge takes packages off the machine's disk before its first boot.
+// purge uninstalls packages (those of `up --without`) from the machine's disk before its first boot. The file
+// marker records that this was done.
 func purge(root, marker string, packages []string) error {
 	if _, err := os.Stat(marker); len(packages) == 0 || err == nil {
 		return nil
@@ -176,7 +186,7 @@ func nspawnArgs(dir state.Dir, lab topology.Lab, m topology.Machine, root string
 		"--directory=" + root,
 		"--machine=" + lab.Name + "-" + m.Name, "--hostname=" + m.Name,
 		"--network-namespace-path=/run/netns/" + network.Namespace(lab.Name, m.Name),
-		// This machine's PID 1 need not be systemd.
+		// Do not use systemd on the host, which may not run it.
 		"--register=no", "--keep-unit",
 		// The kubelet and the container runtime need full root privileges.
 		"--capability=all",
@@ -189,7 +199,7 @@ func nspawnArgs(dir state.Dir, lab topology.Lab, m topology.Machine, root string
 	for _, d := range dataDirs {
 		args = append(args, "--bind="+dir.Machine(m.Name, "data", filepath.Base(d))+":"+d)
 	}
-	// Since version 256 systemd has to be told to start where controllers live in cgroup v1
-	// hierarchies; in a container its arguments are its kernel's command line.
+	// Since version 256, systemd refuses to boot on cgroup v1 without this option. In a container it reads its
+	// arguments as the kernel command line.
 	return append(args, "SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1")
 }

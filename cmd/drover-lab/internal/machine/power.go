@@ -19,16 +19,20 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
-// bootLimit is how long a machine may take until it answers over SSH and its
-// systemd has settled. It takes 2 s alone; five at once on two cores, 8 s.
+// This file starts and stops a lab machine, a systemd-nspawn container. Each running machine has a supervisor, the
+// keeper, which is a background drover-lab process. The file also stores the bandwidth limits that survive a
+// restart.
+
+// bootLimit is how long a machine may take until it answers over SSH and its systemd has finished booting. One
+// machine takes 2 s; five at once on two cores take 8 s.
 const bootLimit = 2 * time.Minute
 
 // Power starts and stops one machine.
 type Power struct {
-	Dir     state.Dir
+	Dir     state.Dir // the lab's directory
 	Lab     topology.Lab
 	Machine topology.Machine
-	Tree    cgroup.Tree
+	Tree    cgroup.Tree // the host's cgroup hierarchies
 }
 
 // On reports whether the machine's supervisor or any of its other processes is running.
@@ -60,6 +64,7 @@ func (p Power) Start(ctx context.Context) error {
 
 // Stop shuts the machine down cleanly and waits until it is off.
 func (p Power) Stop(ctx context.Context) error {
+	// On SIGTERM, the supervisor shuts the machine down.
 	keepers, err := p.Tree.Procs(keeperGroup(p.Lab.Name, p.Machine.Name))
 	if err != nil {
 		return err
@@ -77,7 +82,7 @@ func (p Power) Stop(ctx context.Context) error {
 			return err
 		}
 		if !on {
-			return p.Cut(ctx) // already off: clean up after a possible crash
+			return p.Cut(ctx) // remove the cgroup, and any links that a crash left behind
 		}
 		select {
 		case <-ctx.Done():
@@ -105,8 +110,8 @@ func (p Power) Cut(ctx context.Context) error {
 	return p.Tree.Remove(ctx, group)
 }
 
-// AwaitReady waits until the machine lets its user in over SSH and systemd has
-// finished booting, and fails if units failed.
+// AwaitReady waits until an SSH login to the machine works and systemd has finished booting. It returns an error if
+// any unit failed.
 func (p Power) AwaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, bootLimit)
 	defer cancel()
@@ -138,8 +143,8 @@ func (p Power) AwaitReady(ctx context.Context) error {
 	}
 }
 
-// SystemState is what `systemctl is-system-running` says once booting is over,
-// asked over SSH as an operator would.
+// SystemState runs `systemctl is-system-running` over SSH, which waits for the end of the boot, and returns its
+// output, such as "running" or "degraded".
 func (p Power) SystemState(ctx context.Context) (string, error) {
 	cmd := exec.CommandContext(ctx, "ssh", "-F", p.Dir.SSHConfig(), "-o", "BatchMode=yes", "-o", "ConnectTimeout=3",
 		p.Machine.Name, "systemctl is-system-running --wait; true") //nolint:gosec // our own machine
@@ -162,7 +167,8 @@ func (p Power) console() string {
 	return strings.Join(lines[max(0, len(lines)-10):], "\n")
 }
 
-// SaveRate remembers a bandwidth limit for the machine's next power cycle.
+// SaveRate stores the bandwidth limit of party (a machine or another network endpoint), so that a machine gets it
+// again at each start. A rate of 0 removes the limit.
 func SaveRate(dir state.Dir, party string, rate network.Rate) error {
 	path := dir.Path("rates", party)
 	if rate == 0 {
@@ -189,6 +195,7 @@ func Rate(dir state.Dir, party string) (network.Rate, error) {
 	return network.ParseRate(strings.TrimSpace(string(content)))
 }
 
+// reshape applies the saved bandwidth limit, if there is one, to the network links of party.
 func reshape(ctx context.Context, dir state.Dir, lab topology.Lab, party string) error {
 	rate, err := Rate(dir, party)
 	if err != nil || rate == 0 {

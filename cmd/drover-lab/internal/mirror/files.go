@@ -13,7 +13,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
 )
 
-// files serves release files by their upstream paths.
+// files is the HTTP handler of a lab's mirror. It serves release files, such as the kubelet binary, under their
+// upstream paths, so that lab machines need no internet access.
 type files struct {
 	artifacts map[string]components.Artifact // by path
 	digests   map[string]string              // contents of the checksum files, by path
@@ -35,6 +36,7 @@ func Files(set components.Set, aptDir string) http.Handler {
 		f.digests[a.Path+".sha256"] = a.SHA256 + "\n"
 	}
 	for _, a := range set.Artifacts {
+		// Sums is the path of upstream's checksum file, which may list several release files.
 		if a.Sums != "" && a.Sums != a.Path+".sha256" {
 			f.digests[a.Sums] += a.SHA256 + "  " + path.Base(a.Path) + "\n"
 		}
@@ -123,7 +125,7 @@ func (f *files) serveArtifact(w http.ResponseWriter, r *http.Request, a componen
 	http.ServeContent(w, r, "", info.ModTime(), file)
 }
 
-// nearest is the deepest directory above p that exists, with a slash at its end.
+// nearest returns the deepest existing directory above p, with a trailing slash, or "" for the root.
 func (f *files) nearest(p string) string {
 	for p = path.Dir(p); p != "."; p = path.Dir(p) {
 		if _, ok := f.dirs[p]; ok {

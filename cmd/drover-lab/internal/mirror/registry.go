@@ -17,9 +17,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
 )
 
-// images is a read-only registry. go-containerregistry has one too, but it
-// keeps what it serves in memory and refuses the open-ended ranges with which
-// a container runtime resumes a transfer.
+// images is the read-only container registry that a lab's machines pull from. It serves OCI layouts on disk.
+// go-containerregistry has a registry too, but that one keeps its content in memory, and refuses the open-ended
+// ranges with which a container runtime resumes a transfer.
 type images struct {
 	manifests map[string]manifest // by REPO@DIGEST and REPO:TAG
 	tags      map[string][]string // by repository
@@ -49,6 +49,7 @@ func Registry(set components.Set) (http.Handler, error) {
 	return mux, nil
 }
 
+// add indexes the manifest and the blobs of an image, whose Dir is an OCI layout.
 func (s *images) add(image components.Image) error {
 	ref, err := name.ParseReference(image.Name)
 	if err != nil {
@@ -109,6 +110,7 @@ func (s *images) serve(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *images) serveManifest(w http.ResponseWriter, r *http.Request, repo, id string) {
+	// id is a tag or a digest. Only a digest contains a colon.
 	separator := ":"
 	if strings.Contains(id, ":") {
 		separator = "@"
@@ -149,12 +151,14 @@ func (s *images) serveTags(w http.ResponseWriter, repo string) {
 	writeJSON(w, http.StatusOK, map[string]any{"name": repo, "tags": tags})
 }
 
+// serveDigest sets the response headers for a manifest or a blob.
 func serveDigest(w http.ResponseWriter, digest, mediaType string) {
 	w.Header().Set("Docker-Content-Digest", digest)
 	w.Header().Set("ETag", `"`+digest+`"`)
 	w.Header().Set("Content-Type", mediaType)
 }
 
+// refuse writes an error response in the format of the OCI distribution API.
 func refuse(w http.ResponseWriter, status int, code, message string) {
 	writeJSON(w, status, map[string]any{"errors": []map[string]string{{"code": code, "message": message}}})
 }

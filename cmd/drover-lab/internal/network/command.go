@@ -13,6 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file has helpers that run commands, such as ip and nft, or Go code in the network namespaces of a lab.
+
 // run runs a command with a standard input and returns its output.
 func run(ctx context.Context, stdin, name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
@@ -74,8 +76,8 @@ func Enter(namespace string, f func() error) error {
 	return ferr
 }
 
-// links returns the interface names in a network namespace ("" is the current one). selected has optional filter
-// arguments for `ip link show`.
+// links returns the interface names in a network namespace ("" is the current one). The parameter selected holds
+// optional filter arguments for `ip link show`.
 func links(ctx context.Context, namespace string, selected ...string) (map[string]bool, error) {
 	args := append([]string{"-j", "link", "show"}, selected...)
 	if namespace != "" {

@@ -10,6 +10,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file simulates network partitions in a lab. Every machine is connected to a bridge by a veth pair. The
+// bridges are in one network namespace (fabricNS), where nftables drops the frames of the affected ports.
+
 // cutTable is the nftables ruleset that simulates network partitions. It drops frames between the pairs of
 // bridge ports in the set "cut", all frames of the ports in "isolated", and frames between the ports in
 // "ungated" and the gateway, which is the bridge itself. Filtering on the bridge also blocks ARP and the traffic
@@ -56,6 +59,7 @@ func (c Cut) Heal(ctx context.Context, lab topology.Lab) error {
 	return c.change(ctx, lab, "delete")
 }
 
+// change adds the cut's elements to their nftables set, or deletes them. verb is "add" or "delete".
 func (c Cut) change(ctx context.Context, lab topology.Lab, verb string) error {
 	set, elements, err := c.elements(lab)
 	if err != nil {
@@ -70,6 +74,7 @@ func (c Cut) change(ctx context.Context, lab topology.Lab, verb string) error {
 
 // elements returns the name of the nftables set for this cut, and the elements that block both directions.
 func (c Cut) elements(lab topology.Lab) (set string, elements []string, err error) {
+	// The gateway has no bridge port, so it is always handled as B.
 	if c.A == topology.Gateway {
 		c.A, c.B = c.B, c.A
 	}
@@ -143,7 +148,8 @@ func Cuts(ctx context.Context, lab topology.Lab) ([]Cut, error) {
 	return cuts, nil
 }
 
-// readElement turns an element of a set back into the cut it belongs to.
+// readElement turns an element of an nftables set back into the cut it belongs to. owner maps bridge ports to
+// parties.
 func readElement(set string, raw json.RawMessage, owner map[string]string) (Cut, error) {
 	if set == "cut" {
 		var pair struct {
@@ -156,6 +162,7 @@ func readElement(set string, raw json.RawMessage, owner map[string]string) (Cut,
 			return Cut{}, fmt.Errorf("element %s: not a pair", raw)
 		}
 		a, b := owner[pair.Concat[0]], owner[pair.Concat[1]]
+		// Order the names, so that the elements for both directions yield the same Cut.
 		return Cut{A: min(a, b), B: max(a, b)}, nil
 	}
 	var port string
@@ -168,7 +175,8 @@ func readElement(set string, raw json.RawMessage, owner map[string]string) (Cut,
 	return Cut{A: owner[port], B: Everyone}, nil
 }
 
-// Parties returns the names of the network endpoints that can be cut and shaped.
+// Parties returns the names of the network endpoints that can be cut and shaped. topology.Admin is the host that
+// runs the lab.
 func Parties(lab topology.Lab) []string {
 	names := []string{topology.Admin, topology.Gateway, topology.Mirror}
 	for _, m := range lab.Machines {

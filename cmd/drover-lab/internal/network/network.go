@@ -13,6 +13,10 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file creates and removes a lab's network. Each machine, and the mirror that serves the cluster's software,
+// has a network namespace. Veth pairs connect them to the bridges in a central namespace, which also acts as their
+// gateway. The main bridge and that namespace are both called the fabric. "Admin" is the host that runs the lab.
+
 // namespaceDir is where `ip netns` keeps namespaces.
 const namespaceDir = "/run/netns"
 
@@ -68,10 +72,12 @@ func mirrorParty(lab topology.Lab) topology.Machine {
 	}}
 }
 
+// ensureFabric sets up the central namespace: the bridges, the gateway's address and routes, and the nftables table
+// that simulates network partitions.
 func ensureFabric(ctx context.Context, lab topology.Lab) error {
 	ns := fabricNS(lab.Name)
 	if !made(ns) {
-		if exists(ns) {
+		if exists(ns) { // only a file, left by a killed `ip netns add`
 			if err := ip(ctx, "", "netns del "+ns); err != nil {
 				return err
 			}
@@ -111,6 +117,8 @@ func ensureFabric(ctx context.Context, lab topology.Lab) error {
 	return err
 }
 
+// ensureAdmin connects this machine to the fabric with a veth pair: link is the end on this machine, and port the
+// end on the bridge.
 func ensureAdmin(ctx context.Context, lab topology.Lab) error {
 	link, port := topology.AdminLink(lab.Name), lab.Port(topology.Admin, 0)
 	here, err := links(ctx, "")
@@ -170,7 +178,7 @@ func Attach(ctx context.Context, lab topology.Lab, m topology.Machine) error {
 	return configure(ctx, lab, m)
 }
 
-// configure gives a wired machine its addresses and routes.
+// configure sets the addresses and routes of a machine whose links exist.
 func configure(ctx context.Context, lab topology.Lab, m topology.Machine) error {
 	lines := []string{"link set lo up"}
 	for _, i := range m.Interfaces {
@@ -248,8 +256,8 @@ func Destroy(ctx context.Context, lab string) error {
 	return errors.Join(append(errs, tidy(namespaceDir))...)
 }
 
-// tidy removes the mount that the first `ip netns add` puts on the namespace directory. ip
-// recreates it when needed. The directory stays, because another lab may be about to use it.
+// tidy removes the mount that the first `ip netns add` puts on the namespace directory, if no namespace is left. ip
+// recreates the mount when needed. The directory stays, because another lab may be about to use it.
 func tidy(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) || len(entries) > 0 {
@@ -267,12 +275,14 @@ func tidy(dir string) error {
 
 func fabricNS(lab string) string { return Namespace(lab, topology.Fabric) }
 
+// exists reports whether there is a file for the namespace, even one that is not usable.
 func exists(namespace string) bool {
 	_, err := os.Lstat(namespaceDir + "/" + namespace)
 	return err == nil
 }
 
-// made reports whether a namespace exists. A killed `ip netns add` leaves a plain file instead.
+// made reports whether a namespace is usable: its file has a namespace mounted on it. A killed `ip netns add`
+// leaves a plain file instead.
 func made(namespace string) bool {
 	var fs unix.Statfs_t
 	return unix.Statfs(namespaceDir+"/"+namespace, &fs) == nil && fs.Type == unix.NSFS_MAGIC

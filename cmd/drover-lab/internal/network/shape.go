@@ -11,6 +11,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file limits the bandwidth of a lab's network links with tc, to simulate slow hosts.
+
 // Rate is a bandwidth in bits per second; 0 is unlimited.
 type Rate int64
 
@@ -68,8 +70,9 @@ func Shape(ctx context.Context, lab topology.Lab, party string, rate Rate) error
 	for n, port := range ports {
 		// A qdisc limits outgoing traffic, so the one on the bridge port limits what the party receives.
 		errs = append(errs, setQueue(ctx, fabricNS(lab.Name), port, rate))
+		// The qdisc on the other end of the veth pair limits what the party sends.
 		ns, link := Namespace(lab.Name, party), "eth"+strconv.Itoa(n)
-		if party == topology.Admin {
+		if party == topology.Admin { // the host that runs the lab, whose link is in the current namespace
 			ns, link = "", topology.AdminLink(lab.Name)
 		}
 		errs = append(errs, setQueue(ctx, ns, link, rate))
@@ -80,6 +83,7 @@ func Shape(ctx context.Context, lab topology.Lab, party string, rate Rate) error
 	return nil
 }
 
+// setQueue sets or removes the limit on the outgoing traffic of a link. The namespace "" is the current one.
 func setQueue(ctx context.Context, namespace, link string, rate Rate) error {
 	args := []string{"qdisc", "replace", "dev", link, "root"}
 	if rate == 0 {

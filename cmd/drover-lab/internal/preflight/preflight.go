@@ -17,6 +17,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file checks that this machine can run a lab, which consists of systemd-nspawn machines and a virtual
+// network.
+
 // Obstacle is a failed check and its fix.
 type Obstacle struct{ What, Fix string }
 
@@ -36,8 +39,8 @@ func (e Error) Error() string {
 type Wanted struct {
 	Lab       topology.Lab
 	StateDir  string // where machines' disks go
-	CacheDir  string // where images and components go
-	CacheFull bool   // the cache needs no more space
+	CacheDir  string // where machine images and the cluster's software go
+	CacheFull bool   // everything is cached already, so the cache needs no more space
 }
 
 // Required space, in bytes. cacheRoom is the disk space for a first build, including Go's caches. machineRoom is
@@ -45,7 +48,7 @@ type Wanted struct {
 const (
 	cacheRoom   = 12 << 30
 	machineRoom = 512 << 20
-	memoryEach  = 128 << 20 // an idle machine uses 30 MB; leave room to work
+	memoryEach  = 128 << 20 // RAM per machine; an idle one uses 30 MB
 )
 
 // Root returns an Error unless this process runs as root, which the other checks need.
@@ -74,7 +77,7 @@ func Check(ctx context.Context, w Wanted) error {
 	return nil
 }
 
-// Tools are the commands a lab needs and the Debian packages they are in.
+// Tools maps each command that a lab needs to the Debian package that provides it.
 func Tools() map[string]string {
 	return map[string]string{
 		"systemd-nspawn": "systemd-container",
@@ -136,7 +139,7 @@ func overlay(ctx context.Context, stateDir string) []Obstacle {
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, &exit) && exit.ExitCode() == 3:
+	case errors.As(err, &exit) && exit.ExitCode() == 3: // mktemp failed
 		return []Obstacle{{"cannot write below " + stateDir + ": " + said, "choose another directory with --state-dir"}}
 	}
 	return []Obstacle{{
@@ -191,8 +194,9 @@ func addresses(ctx context.Context, lab topology.Lab) []Obstacle {
 	})
 }
 
-// overlaps finds the interfaces with routes into the lab's network; ownerOf is
-// the lab an interface belongs to, or "".
+// overlaps reports the interfaces that have a route into the lab's main network (the fabric), except the lab's own
+// interface (AdminLink). routes is the output of `ip -o route`. ownerOf returns the lab that an interface belongs
+// to, or "".
 func overlaps(routes string, lab topology.Lab, ownerOf func(dev string) string) []Obstacle {
 	var found []Obstacle
 	seen := map[string]bool{}
@@ -214,7 +218,7 @@ func overlaps(routes string, lab topology.Lab, ownerOf func(dev string) string) 
 	return found
 }
 
-// routeTypes are what `ip route` puts before a destination.
+// routeTypes are the words that `ip route` may print before a destination.
 var routeTypes = []string{"local", "broadcast", "anycast", "multicast", "unreachable", "blackhole", "prohibit", "throw"}
 
 // parseRoute reads the destination and device of a line of `ip -o route`. It skips the default
@@ -242,7 +246,7 @@ func parseRoute(line string) (netip.Prefix, string, bool) {
 	return netip.Prefix{}, "", false
 }
 
-// existing is the nearest directory of path that exists.
+// existing returns path if it is a directory, and otherwise its nearest ancestor that is one.
 func existing(path string) string {
 	for path != "/" {
 		if info, err := os.Stat(path); err == nil && info.IsDir() {

@@ -15,6 +15,9 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
+// This file defines where the files of a lab (a group of local test machines) are, and stores its topology: the
+// machines, networks and addresses.
+
 // DefaultRoot holds all labs of this machine.
 const DefaultRoot = "/var/lib/drover-lab"
 
@@ -24,7 +27,7 @@ type Root string
 // Dir is the directory of one lab.
 type Dir struct {
 	Root Root
-	Lab  string
+	Lab  string // the lab's name
 }
 
 // Lab is the directory of the lab of that name, which need not exist.

@@ -12,7 +12,7 @@ import (
 // Host holds the inventory settings of one machine that a lab needs.
 type Host struct {
 	Name    string
-	Role    Role // Master, Node or Router
+	Role    Role // Master, Node, or Router for a BIG-IP; WithPuppet also uses Puppet
 	Address netip.Addr
 	Without []string // packages to remove from the machine's image
 	Debian  string   // Debian release; "" means 12
@@ -22,8 +22,8 @@ type Host struct {
 // benchmarking range, which real inventories do not use.
 var clientNetworks = netip.MustParsePrefix("198.18.0.0/15")
 
-// maxName keeps "drover-lab.LAB.MACHINE" and the machine's host name within
-// what the kernel and systemd take (64 bytes each).
+// maxName is the maximum length of the name of a lab or a machine. It keeps "drover-lab.LAB.MACHINE" and the
+// machine's host name within the limits of the kernel and systemd (64 bytes each).
 const maxName = 24
 
 var labName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
@@ -45,6 +45,8 @@ func Build(name, inventory string, hosts []Host) (Lab, error) {
 	if err := checkEnds(prefix, hosts); err != nil {
 		return Lab{}, err
 	}
+	// The lab needs three addresses of its own: for the default gateway, for the host that runs the lab (admin),
+	// and for the mirror that serves the cluster's software.
 	free := freeFromTop(prefix, hosts)
 	if len(free) < 3 {
 		return Lab{}, fmt.Errorf("network %s: no three addresses left for gateway, admin and mirror", prefix)
@@ -60,7 +62,7 @@ func Build(name, inventory string, hosts []Host) (Lab, error) {
 	return lab, nil
 }
 
-// add appends a host, and a router's client and segment with it.
+// add appends a machine for h. For a router it also appends a test client, and the network segment between the two.
 func (l *Lab) add(h Host) {
 	m := Machine{Name: h.Name, Role: h.Role, Without: h.Without, Debian: h.Debian, Interfaces: []Interface{
 		{Name: "eth0", Segment: Fabric, Address: netip.PrefixFrom(h.Address, l.Fabric().Prefix.Bits())},
@@ -72,7 +74,7 @@ func (l *Lab) add(h Host) {
 	}
 	n := len(l.Segments) // the fabric is segment 0
 	seg := Segment{Name: clientOf(h.Name), Bridge: fmt.Sprintf("client%d", n), Prefix: clientPrefix(n)}
-	inside := seg.Prefix.Addr().Next()
+	inside := seg.Prefix.Addr().Next() // the router's address on the client's network
 	m.Interfaces = append(m.Interfaces, Interface{Name: "eth1", Segment: seg.Name, Address: netip.PrefixFrom(inside, seg.Prefix.Bits())})
 	client := Machine{
 		Name: seg.Name, Role: Client,
@@ -133,7 +135,7 @@ func (l Lab) Extend(hosts []Host) (Lab, error) {
 		case ok && (have.Address() != h.Address || have.Role != h.Role):
 			errs = append(errs, fmt.Errorf("%s: the lab has it as %s at %s, the inventory as %s at %s: take the lab down first",
 				h.Name, have.Role, have.Address(), h.Role, h.Address))
-		case ok:
+		case ok: // already in the lab, unchanged
 		case !l.Fabric().Prefix.Contains(h.Address):
 			errs = append(errs, fmt.Errorf("%s: address %s is outside the lab's network %s: take the lab down first",
 				h.Name, h.Address, l.Fabric().Prefix))
@@ -163,6 +165,7 @@ func (l Lab) ownerOf(a netip.Addr) string {
 // clientOf is the name of a router's client, and of the segment between them.
 func clientOf(router string) string { return router + "-client" }
 
+// checkHosts rejects hosts whose name is too long, or whose name or address the lab reserves for itself.
 func checkHosts(hosts []Host) error {
 	own := []string{Admin, Mirror, Gateway, Fabric}
 	for _, h := range hosts {
@@ -213,6 +216,7 @@ func checkEnds(p netip.Prefix, hosts []Host) error {
 	return errors.Join(errs...)
 }
 
+// commonBits returns the length of the common prefix of two IPv4 addresses.
 func commonBits(a, b netip.Addr) int {
 	x, y := a.As4(), b.As4()
 	for i := range x {

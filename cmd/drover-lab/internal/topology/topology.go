@@ -17,7 +17,7 @@ const (
 	Node   Role = "kube-node"
 	Router Role = "router" // stands in for a BIG-IP
 	Client Role = "client" // sends test traffic through a router
-	Puppet Role = "puppet" // the machines' Puppet server, and the host drover runs on
+	Puppet Role = "puppet" // the Puppet server of the other machines; drover can run there too
 )
 
 // A party is an endpoint on the lab's network. These parties are not machines, and their names are reserved. The
@@ -39,31 +39,32 @@ const (
 	RegistryPort = 5000
 )
 
-// Lab describes the machines, networks and addresses of a lab.
+// Lab describes the machines, networks and addresses of a lab: a test environment on one Linux host, created from a
+// drover inventory.
 type Lab struct {
 	Name      string     `json:"name"`
 	Inventory string     `json:"inventory"` // its path, for messages
 	Segments  []Segment  `json:"segments"`  // the fabric first
-	Gateway   netip.Addr `json:"gateway"`
-	Admin     netip.Addr `json:"admin"`
-	Mirror    netip.Addr `json:"mirror"`
+	Gateway   netip.Addr `json:"gateway"`   // the default gateway of the cluster's hosts
+	Admin     netip.Addr `json:"admin"`     // the address of the host that runs the lab
+	Mirror    netip.Addr `json:"mirror"`    // the address of the mirror and registry
 	Machines  []Machine  `json:"machines"`
 }
 
 // Segment is one layer-2 network: a bridge.
 type Segment struct {
 	Name   string       `json:"name"`
-	Bridge string       `json:"bridge"`
+	Bridge string       `json:"bridge"` // the bridge's interface name
 	Prefix netip.Prefix `json:"prefix"`
 }
 
-// Machine is one systemd machine.
+// Machine is one systemd-nspawn container, which stands in for a real host or a BIG-IP, or serves the tests.
 type Machine struct {
 	Name       string      `json:"name"`
 	Role       Role        `json:"role"`
 	Interfaces []Interface `json:"interfaces"` // the first is the machine's own address
 	Routes     []Route     `json:"routes,omitempty"`
-	Without    []string    `json:"without,omitempty"` // packages taken off the image
+	Without    []string    `json:"without,omitempty"` // Debian packages to uninstall before the first boot
 	Debian     string      `json:"debian,omitempty"`  // Debian release; "" means 12
 }
 
@@ -145,7 +146,7 @@ func AdminLink(lab string) string { return "dl-" + digest(lab)[:10] }
 func (l Lab) MAC(party string, n int) net.HardwareAddr {
 	sum := sha256.Sum256([]byte(l.Name + "/" + party + "/" + fmt.Sprint(n)))
 	mac := net.HardwareAddr(sum[:6])
-	mac[0] = mac[0]&^1 | 2
+	mac[0] = mac[0]&^1 | 2 // clear the multicast bit, set the locally administered bit
 	return mac
 }
 

@@ -22,17 +22,17 @@ const (
 	ShowBGPSummary
 	ShowBGPNeighbors
 	ShowBGPNeighborRoutes
-	ShowBGP
-	ShowRoutes
-	ShowRoute
+	ShowBGP    // the BGP table, or one entry of it
+	ShowRoutes // the routing table
+	ShowRoute  // the routes for one address or prefix
 	ShowInterfaces
 )
 
 // Command is a parsed exec command.
 type Command struct {
 	Verb   Verb
-	Target string // the address, prefix or protocol named
-	Line   int
+	Target string // the command's argument: an address, prefix or protocol; "" if none
+	Line   int    // the input line number
 }
 
 // privileged reports whether the command requires "enable" first.
@@ -45,6 +45,8 @@ type execForm struct {
 	form string
 }
 
+// execForms lists the accepted syntax of each command. "[ … ]" is optional, and "<name:kind>" is an argument, such
+// as an IP address or, after "=", one of several keywords. See pattern.go.
 var execForms = []execForm{
 	{Enable, "enable"},
 	{Disable, "disable"},
@@ -73,6 +75,7 @@ var execForms = []execForm{
 	{ShowInterfaces, "show ip interface brief"},
 }
 
+// execRule is an execForm with its pattern parsed.
 type execRule struct {
 	verb Verb
 	form pattern
@@ -86,12 +89,13 @@ var execRules = sync.OnceValue(func() []execRule {
 	return out
 })
 
-// ParseExec reads line n as an exec command; enabled says whether privileged
-// ones may be given. The error, if any, is a *LineError.
+// ParseExec parses line number n as an exec command. Keywords may be abbreviated. enabled says whether privileged
+// commands are allowed. The error, if any, is a *LineError.
 func ParseExec(n int, line string, enabled bool) (Command, error) {
 	words, cols := fields(line)
-	var best []execRule
-	var won match
+	var best []execRule // the best matching rules; more than one means that the line is ambiguous
+	var won match       // the match of best[0]
+	// For the error: the most words that any rule matched, and whether that rule only needed more words.
 	reached, incomplete := 0, false
 	for _, r := range execRules() {
 		if r.verb.privileged() && !enabled {
@@ -104,6 +108,7 @@ func ParseExec(n int, line string, enabled bool) (Command, error) {
 			}
 			continue
 		}
+		// fit ranks each word: exact keyword, abbreviation, or argument. The lowest sequence wins.
 		switch order := bytes.Compare(m.fit, won.fit); {
 		case len(best) == 0 || order < 0:
 			best, won = []execRule{r}, m

@@ -30,6 +30,7 @@ func (e enum) read(words []string) (string, int, bool) {
 	return w, 1, ok
 }
 
+// pick returns the keyword that word equals (exact) or abbreviates.
 func (e enum) pick(word string) (full string, exact, ok bool) {
 	var found []string
 	for _, w := range e {
@@ -57,6 +58,7 @@ func (n number) read(words []string) (string, int, bool) {
 	return strconv.FormatUint(v, 10), 1, true
 }
 
+// single is a kind whose value is one word, which the function validates and normalizes.
 type single func(word string) (string, bool)
 
 func (f single) read(words []string) (string, int, bool) {
@@ -106,7 +108,7 @@ func isAlnum(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
 }
 
-// readPeer takes what can stand after "neighbor": an address or a peer-group.
+// readPeer parses the argument of "neighbor": an address or the name of a peer group.
 func readPeer(w string) (string, bool) {
 	if a, ok := readAddr(w); ok {
 		return a, true
@@ -158,7 +160,7 @@ func (asPath) read(words []string) (string, int, bool) {
 	return strings.Join(out, " "), len(out), len(out) > 0
 }
 
-// communities is one or more communities, sorted and unique as FRR keeps them.
+// communities is one or more BGP communities (AS:NUMBER or a well-known name), sorted and unique as FRR keeps them.
 type communities struct{}
 
 func (communities) read(words []string) (string, int, bool) {

@@ -12,8 +12,8 @@ import (
 
 // State is the part of a configuration that affects how further lines are parsed.
 type State struct {
-	AS          uint64 // of the running BGP process; 0 when there is none
-	ExtendedASN bool   // bgp extended-asn-cap
+	AS          uint64 // the AS number of the running BGP process; 0 when there is none
+	ExtendedASN bool   // "bgp extended-asn-cap" is set, which allows AS numbers above 65535
 }
 
 // Problem is why a line is refused before FRR sees it.
@@ -21,10 +21,10 @@ type Problem int
 
 // The problems a line can have.
 const (
-	Unknown Problem = iota
-	Incomplete
-	Ambiguous
-	Conflict // understood, but it contradicts the state
+	Unknown    Problem = iota // no rule matches
+	Incomplete                // a rule matches so far, but needs more words
+	Ambiguous                 // an abbreviation matches several rules
+	Conflict                  // a rule matches, but the line contradicts the State
 )
 
 func (p Problem) String() string {
@@ -37,7 +37,7 @@ type LineError struct {
 	Text    string
 	Column  int // of the word that did not fit, from 0
 	Problem Problem
-	Detail  string
+	Detail  string // the reason for a Conflict
 }
 
 func (e *LineError) Error() string {
@@ -47,8 +47,8 @@ func (e *LineError) Error() string {
 	return fmt.Sprintf("line %d: %q: %s", e.Line, e.Text, e.Problem)
 }
 
-// Screen is what ZebOS prints for the line; indent is the width of the prompt
-// the line was typed after.
+// Screen returns the error message that ZebOS would print. indent is the width of the prompt before the line, so
+// that the "^" points at the wrong word.
 func (e *LineError) Screen(indent int) string {
 	switch e.Problem {
 	case Incomplete:
@@ -63,19 +63,19 @@ func (e *LineError) Screen(indent int) string {
 
 // Statement is a parsed configuration line.
 type Statement struct {
-	rule    *rule // nil when there is nothing to do
-	args    args
-	negated bool
-	line    int
+	rule    *rule    // nil when there is nothing to do
+	args    args     // argument values by name
+	negated bool     // the line began with "no"
+	line    int      // the input line number
 	block   []string // FRR commands that enter its enclosing blocks
-	fresh   bool     // opens a BGP process that is new
+	fresh   bool     // it starts a new BGP process, which needs ZebOS's defaults
 }
 
 // Parser parses configuration lines in order. The zero value is at the top level of an empty configuration.
 type Parser struct {
 	State State
 
-	context Context
+	context Context  // the kind of block that the parser is in, such as "router bgp"
 	block   []string // FRR commands that enter the current context
 	line    int
 }
@@ -86,7 +86,7 @@ func NewParser(s State) *Parser { return &Parser{State: s} }
 // Context returns the context of the next line.
 func (p *Parser) Context() Context { return p.context }
 
-// Leave goes one level up, as exit does; it reports false at the top.
+// Leave goes up one block, as the command "exit" does. It returns false if the parser is already at the top level.
 func (p *Parser) Leave() bool {
 	switch p.context {
 	case Global:
@@ -99,7 +99,7 @@ func (p *Parser) Leave() bool {
 	return true
 }
 
-// Top goes to the top level, as end does.
+// Top goes to the top level, as the command "end" does.
 func (p *Parser) Top() { p.enter(Global, nil) }
 
 func (p *Parser) enter(c Context, block []string) { p.context, p.block = c, block }
@@ -150,7 +150,7 @@ func (p *Parser) Parse(n int, line string) (Statement, error) {
 	s.block = p.block
 	if in == RouterBGP || in == AddressFamily { // FRR may need the line in a different block than ZebOS
 		s.block = s.block[:1:1]
-		if r.af {
+		if r.af { // FRR keeps this setting in its address-family block
 			s.block = append(s.block, family)
 		}
 	}
@@ -164,6 +164,7 @@ func (p *Parser) find(c Context, words []string, negated bool) (*rule, match, *L
 	var won match
 	fail := &LineError{Problem: Unknown}
 	for _, r := range rules() {
+		// A noOnly rule is valid only after "no".
 		if !r.stands(c) || r.use == noOnly && !negated {
 			continue
 		}
@@ -177,6 +178,7 @@ func (p *Parser) find(c Context, words []string, negated bool) (*rule, match, *L
 			}
 			continue
 		}
+		// fit ranks each word: exact keyword, abbreviation, or argument. The lowest sequence wins.
 		switch order := bytes.Compare(m.fit, won.fit); {
 		case len(best) == 0 || order < 0:
 			best, won = []*rule{r}, m
@@ -193,6 +195,7 @@ func (p *Parser) find(c Context, words []string, negated bool) (*rule, match, *L
 	return best[0], won, nil
 }
 
+// stands reports whether ZebOS accepts the rule's command in context c.
 func (r *rule) stands(c Context) bool {
 	return r.in == c || c == AddressFamily && r.inAF
 }
@@ -214,6 +217,7 @@ func (p *Parser) conflict(r *rule, a args, negated bool) string {
 	return ""
 }
 
+// parseAS returns the AS number among a command's arguments, if it has one.
 func parseAS(a args) (uint64, bool) {
 	as, err := strconv.ParseUint(a["as"], 10, 64)
 	return as, err == nil

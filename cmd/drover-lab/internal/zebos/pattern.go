@@ -15,15 +15,17 @@ import (
 // omitted when the line is rendered.
 type pattern []elem
 
+// elem is one element of a pattern: a keyword, an argument, an optional part or the ~ marker.
 type elem struct {
-	lit  string // keyword
-	name string // argument
-	kind kind
+	lit  string  // keyword
+	name string  // the name of an argument
+	kind kind    // the type of an argument; nil for other elements
 	skip string  // the argument's default, which FRR does not print
 	opt  pattern // optional part
 	stop bool    // ~
 }
 
+// parsePattern parses a pattern. It panics on invalid syntax, because all patterns are constants of this package.
 func parsePattern(s string) pattern {
 	p, rest := parseElems(strings.Fields(s))
 	if len(rest) > 0 {
@@ -32,6 +34,7 @@ func parsePattern(s string) pattern {
 	return p
 }
 
+// parseElems parses words up to an unmatched "]", and also returns the words that remain.
 func parseElems(words []string) (pattern, []string) {
 	var p pattern
 	for len(words) > 0 {
@@ -64,6 +67,7 @@ func parseElems(words []string) (pattern, []string) {
 	return p, nil
 }
 
+// args maps the names of a pattern's arguments to their values.
 type args map[string]string
 
 // How well a word fitted; lower is better. Keywords spelled out win over
@@ -78,14 +82,14 @@ const (
 type match struct {
 	ok         bool
 	args       args
-	fit        []byte // one per word
+	fit        []byte // fitExact, fitAbbreviated or fitArgument for each word
 	reached    int    // words that fitted before the first that did not
 	incomplete bool   // all words fitted, more were needed
 }
 
 // style says how strictly a line is read.
 type style struct {
-	abbreviate bool // keywords may be cut short (imish), or not (FRR's own output)
+	abbreviate bool // keywords may be abbreviated, as in user input but not in FRR's output
 	negated    bool // the line had a "no", so it may end at ~
 }
 
@@ -97,16 +101,17 @@ func (p pattern) match(words []string, st style) match {
 	return match{ok: m.ok, args: got, fit: fit, reached: m.reached, incomplete: !m.ok && m.short && m.reached == len(words)}
 }
 
+// matcher holds the state of one backtracking match.
 type matcher struct {
 	style
 	words   []string
 	ok      bool
-	reached int
-	short   bool
+	reached int  // the most words that any attempt has matched
+	short   bool // an attempt ran out of words
 }
 
 // walk matches p against the words from index i. If p is an optional part, rest matches the remainder of the
-// enclosing pattern.
+// enclosing pattern. It records each word's rank in fit, and the arguments in got.
 func (m *matcher) walk(p pattern, i int, fit []byte, got args, rest func(i int) bool) bool {
 	m.reached = max(m.reached, i)
 	if len(p) == 0 {

@@ -4,6 +4,9 @@ import (
 	"strings"
 )
 
+// This file keeps BGP passwords out of the error messages of a lab router.
+
+// hidden replaces a secret.
 const hidden = "***"
 
 // Redact masks the secrets in a router configuration line, for use in messages. In a "neighbor" line it also
@@ -16,6 +19,8 @@ func Redact(line string) string {
 			return strings.Join(append(words[:i+1:i+1], hidden), " ")
 		}
 	}
+	// The form is "[no] neighbor PEER KEYWORD VALUE…". Any word that begins with "ne" counts as "neighbor", because
+	// it may be abbreviated or mistyped.
 	i := 0
 	if len(words) > 0 && words[0] == "no" {
 		i = 1
@@ -31,6 +36,7 @@ func harmless(word string) bool {
 	if word == "password" {
 		return false
 	}
+	// Look for the word in the table of known commands, as in "neighbor PEER word".
 	for _, r := range rules() {
 		if len(r.zebosForm) > 2 && r.zebosForm[0].lit == "neighbor" && r.zebosForm[2].lit == word {
 			return true

@@ -9,19 +9,19 @@ import (
 // Running is the running configuration of FRRouting (FRR), translated to the syntax of ZebOS, the BIG-IP's
 // routing suite.
 type Running struct {
-	State   State
+	State   State    // the settings that affect how further lines are parsed
 	Unknown []string // lines without a ZebOS equivalent, with secrets redacted
 
-	global []item
-	bgp    *section
-	maps   []section
+	global []item    // top-level lines
+	bgp    *section  // the "router bgp" block, or nil
+	maps   []section // the "route-map" blocks
 }
 
 // item is one line of a configuration.
 type item struct {
-	rule    *rule
+	rule    *rule // the row of the translation table (table.go) that matches the line
 	args    args
-	negated bool
+	negated bool // the line begins with "no"
 }
 
 func (i item) text() string {
@@ -38,7 +38,8 @@ type section struct {
 }
 
 // silent lists the FRR lines that are hidden because a BIG-IP has no equivalent: boilerplate and block ends.
-// isSilent also hides the companions, the lines that give FRR the defaults of ZebOS (see table.go).
+// isSilent also hides the companions, the lines that give FRR the defaults of ZebOS (see table.go). An entry that
+// ends in a space is a prefix.
 var silent = []string{
 	"frr version ", "frr defaults ", "hostname ", "Building configuration...", "Current configuration:",
 	"no ip forwarding", "no ipv6 forwarding", "ip forwarding", "ipv6 forwarding", "service integrated-vtysh-config",
@@ -60,7 +61,7 @@ func isSilent(line string) bool {
 // place is the block that a line of FRR's configuration is in.
 type place struct {
 	context Context
-	family  bool
+	family  bool // inside the address-family block of "router bgp"
 }
 
 // ParseRunning reads what FRR's "show running-config" prints.
@@ -110,6 +111,8 @@ func expand(text string) []string {
 	return out
 }
 
+// expandBGP does the work of expand for a "router bgp" block. FRR's defaults are timers of 60 s and 180 s, and a
+// restart time of 120 s.
 func expandBGP(block []string) []string {
 	has := func(prefix string) bool {
 		return slices.ContainsFunc(block, func(l string) bool { return strings.HasPrefix(l, prefix) })
@@ -166,6 +169,7 @@ func (r *Running) add(at place, line string) place {
 	return at
 }
 
+// recognise finds the rule for a line of FRR's running configuration in the block at.
 func recognise(at place, line string) (item, bool) {
 	words := strings.Fields(line)
 	negated := len(words) > 1 && words[0] == "no"
@@ -173,6 +177,7 @@ func recognise(at place, line string) (item, bool) {
 		words = words[1:]
 	}
 	for _, r := range rules() {
+		// Skip the rules of other blocks, and those that are only for input and never shown.
 		if r.in != at.context || r.af != at.family || r.use != both || r.backForm == nil {
 			continue
 		}
@@ -183,8 +188,8 @@ func recognise(at place, line string) (item, bool) {
 	return item{}, false
 }
 
-// order brings the lines into ZebOS's order: FRR splits a neighbor's lines
-// between session and address family.
+// order sorts the lines as ZebOS prints them: in the order of the translation table (rank), with each neighbor's
+// lines together. FRR instead splits a neighbor's lines between the BGP block and its address family.
 func (r *Running) order() {
 	byRank := func(a, b item) int { return cmp.Compare(a.rule.rank, b.rule.rank) }
 	slices.SortStableFunc(r.global, byRank)
@@ -233,7 +238,7 @@ func (r Running) String() string {
 	return b.String()
 }
 
-// BGP is the router bgp block alone, empty without one.
+// BGP returns only the "router bgp" block, or "" if there is none.
 func (r Running) BGP() string {
 	var b strings.Builder
 	if r.bgp != nil {

@@ -10,25 +10,26 @@ import (
 // Script is a batch of ZebOS (BIG-IP routing) statements, translated for one call of FRRouting's shell
 // vtysh. It maps the translated lines back to the input lines, for error messages.
 type Script struct {
-	lines   []string
+	lines   []string       // FRR commands
 	from    []int          // input line number of each element of lines
 	shown   map[int]string // input lines by number, with secrets redacted
-	secrets []string
+	secrets []string       // passwords in the script, to be masked in FRR's output
 }
 
 // NewScript translates statements in their order.
 func NewScript(statements []Statement) Script {
 	s := Script{shown: map[int]string{}}
-	var open []string
+	var open []string // the commands that entered the blocks that the script is in, outermost first
 	for _, st := range statements {
 		if st.rule == nil {
-			continue
+			continue // a comment, or another line without effect
 		}
 		s.note(st)
 		commands := st.rule.commands(st.args, st.negated)
 		if len(commands) == 0 {
 			continue
 		}
+		// Leave the blocks that the statement is not in, and enter those that it needs (st.block).
 		shared := common(open, st.block)
 		s.close(open[shared:], st.line)
 		for _, b := range st.block[shared:] {
@@ -39,6 +40,7 @@ func NewScript(statements []Statement) Script {
 			s.add(c, st.line)
 		}
 		switch {
+		// The statement starts a new BGP process. Add the companions: the lines that give it ZebOS's defaults.
 		case st.fresh:
 			for _, c := range companions.session {
 				s.add(c, st.line)
@@ -59,6 +61,7 @@ func NewScript(statements []Statement) Script {
 	return s
 }
 
+// note records the redacted text of a statement and its password, if any, for Refusals.
 func (s *Script) note(st Statement) {
 	text := st.rule.zebosForm.render(st.args, st.negated)
 	if st.negated {
@@ -86,6 +89,7 @@ func (s *Script) close(blocks []string, line int) {
 	}
 }
 
+// common returns the length of the common prefix of a and b.
 func common(a, b []string) int {
 	n := 0
 	for n < min(len(a), len(b)) && a[n] == b[n] {
@@ -112,11 +116,11 @@ type Refusal struct {
 	Reason string
 }
 
+// refused matches vtysh's message about a rejected line of the script.
 var refused = regexp.MustCompile(`^line (\d+): `)
 
-// Refusals reads what vtysh printed about the script. vtysh writes reasons to
-// stdout and line numbers to stderr, so they are matched by their order; when
-// the counts differ every refusal carries all reasons.
+// Refusals returns the input lines that FRR rejected, from vtysh's output. vtysh writes reasons to stdout and line
+// numbers to stderr, so they are paired by their order. If the counts differ, every refusal gets all reasons.
 func (s Script) Refusals(stdout, stderr string) []Refusal {
 	var reasons []string
 	for line := range strings.Lines(scrub(stdout, s.secrets)) {
@@ -147,7 +151,7 @@ func (s Script) Refusals(stdout, stderr string) []Refusal {
 		}
 		return out
 	}
-	open := 0
+	open := 0 // the number of refusals that still need a reason
 	for _, r := range out {
 		if r.Reason == "" {
 			open++

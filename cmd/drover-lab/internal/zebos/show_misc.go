@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// Version renders "show version" in the format of ZebOS, the BIG-IP's routing suite, from the output of
-// FRRouting (FRR). It identifies the lab, so that the router is not mistaken for a real BIG-IP.
+// Version renders "show version" in the format of ZebOS, the BIG-IP's routing suite. frr is the output of the same
+// command in FRRouting (FRR), which a lab router runs instead. The text names drover-lab, so that the router is not
+// mistaken for a real BIG-IP.
 func Version(frr string) string {
 	first, _, _ := strings.Cut(frr, "\n")
 	return fmt.Sprintf("ZebOS version 7.10.6 (drover-lab router, not a BIG-IP; runs %s)\n", strings.TrimSpace(first))

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// This file renders "show ip bgp neighbors" for a lab router. The router runs FRRouting, but must print what a
+// BIG-IP prints, so the wording and spacing of the output follow the BIG-IP's.
+
 // neighbor is one entry in the output of "show ip bgp neighbors json" in FRRouting (FRR).
 type neighbor struct {
 	RemoteAS    uint32 `json:"remoteAs"`
@@ -70,6 +73,7 @@ type neighborTCP struct {
 	RetryMsec   int64  `json:"nextConnectTimerDueInMsecs"`
 }
 
+// ipv4Unicast is FRR's JSON key for the only address family that is shown.
 const ipv4Unicast = "ipv4Unicast"
 
 // BGPNeighbors converts FRR's JSON to the "show ip bgp neighbors" output of ZebOS, the BIG-IP's routing suite.
@@ -205,6 +209,7 @@ func (n neighbor) writeConnection(b *strings.Builder) {
 	}
 }
 
+// orUnset returns addr or, if that is empty, the unspecified IPv6 address.
 func orUnset(addr string) string {
 	if addr == "" {
 		return "::"
@@ -212,7 +217,7 @@ func orUnset(addr string) string {
 	return addr
 }
 
-// clock is a duration as routers write it.
+// clock formats milliseconds as routers do: "01:02:03" below a day, "1d02h03m" below a week, and then "01w2d03h".
 func clock(msec int64) string {
 	s := msec / 1000
 	switch {

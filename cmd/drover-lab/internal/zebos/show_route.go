@@ -5,12 +5,15 @@ import (
 	"strings"
 )
 
+// This file renders "show ip route" and "show ip bgp PREFIX" for a lab router. The router runs FRRouting, whose
+// JSON output is converted to the text that a BIG-IP prints.
+
 // route is one entry in the output of "show ip route json" in FRRouting (FRR).
 type route struct {
 	Prefix   string `json:"prefix"`
 	Protocol string `json:"protocol"`
-	Selected bool   `json:"selected"`
-	Distance int    `json:"distance"`
+	Selected bool   `json:"selected"` // the best route for its prefix
+	Distance int    `json:"distance"` // administrative distance
 	Metric   int    `json:"metric"`
 	Uptime   string `json:"uptime"`
 	Nexthops []hop  `json:"nexthops"`
@@ -21,7 +24,7 @@ type hop struct {
 	Interface string `json:"interfaceName"`
 	Connected bool   `json:"directlyConnected"`
 	Blackhole bool   `json:"blackhole"`
-	FIB       bool   `json:"fib"`
+	FIB       bool   `json:"fib"` // installed in the kernel's forwarding table
 }
 
 const routeCodes = `Codes: K - kernel, C - connected, S - static, R - RIP, B - BGP
@@ -66,6 +69,7 @@ func Routes(routesJSON []byte, protocol string) (string, error) {
 	return b.String(), nil
 }
 
+// code returns the route's marker in the first column; see routeCodes.
 func (r route) code() string {
 	code := "?"
 	switch r.Protocol {
@@ -84,6 +88,7 @@ func (r route) code() string {
 	return code
 }
 
+// row returns one line for each installed next hop. Only the first line has the prefix.
 func (r route) row() string {
 	var b strings.Builder
 	lead := fmt.Sprintf("%-8s%s", r.code(), r.Prefix)
@@ -211,6 +216,7 @@ func BGPEntry(entryJSON []byte) (string, error) {
 		if len(p.Nexthops) > 0 {
 			hop = p.Nexthops[0].IP
 		}
+		// A path that this router originates has no peer.
 		if p.Peer.ID == "(unspec)" || peer == "" {
 			peer = "0.0.0.0"
 		}

@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// This file renders "show ip bgp summary" and "show ip bgp" for a lab router. The router runs FRRouting, whose JSON
+// output is converted to the text that a BIG-IP prints.
+
 // bgpTable is the output of "show ip bgp json" in FRRouting (FRR). The routes of a single neighbor have the same
 // format.
 type bgpTable struct {
@@ -17,22 +20,24 @@ type bgpTable struct {
 	Routes       map[string][]path `json:"routes"`
 }
 
+// path is one BGP path to a prefix.
 type path struct {
 	Valid    bool    `json:"valid"`
 	Best     bool    `json:"bestpath"`
-	From     string  `json:"pathFrom"`
+	From     string  `json:"pathFrom"` // "internal" for iBGP
 	PeerID   string  `json:"peerId"`
 	Stale    bool    `json:"stale"`
 	Metric   *uint32 `json:"metric"`
-	LocPrf   *uint32 `json:"locPrf"`
+	LocPrf   *uint32 `json:"locPrf"` // local preference
 	Weight   uint32  `json:"weight"`
-	Path     string  `json:"path"`
+	Path     string  `json:"path"` // the AS path
 	Origin   string  `json:"origin"`
 	Nexthops []struct {
 		IP string `json:"ip"`
 	} `json:"nexthops"`
 }
 
+// summary is the output of "show ip bgp summary json" in FRR.
 type summary struct {
 	Family *struct {
 		RouterID     string                 `json:"routerId"`
@@ -89,6 +94,7 @@ func BGPSummary(summaryJSON, tableJSON []byte) (string, error) {
 		if uptime == "never" {
 			uptime = ""
 		}
+		// For an established session, the last column shows the number of received prefixes instead of the state.
 		if state == "Established" {
 			version, state = s.Family.TableVersion, fmt.Sprintf("%8d", p.Prefixes)
 		}
@@ -98,7 +104,7 @@ func BGPSummary(summaryJSON, tableJSON []byte) (string, error) {
 	return b.String(), nil
 }
 
-// BGPTable renders "show ip bgp" and "show ip bgp neighbors A routes".
+// BGPTable renders "show ip bgp" and "show ip bgp neighbors ADDRESS routes".
 func BGPTable(tableJSON []byte) (string, error) {
 	var t bgpTable
 	if err := decode(tableJSON, &t); err != nil {
@@ -120,7 +126,7 @@ func BGPTable(tableJSON []byte) (string, error) {
 		shown := network
 		for _, p := range t.Routes[network] {
 			b.WriteString(p.row(shown))
-			shown = ""
+			shown = "" // only the first path shows the prefix
 		}
 	}
 	fmt.Fprintf(&b, "\nTotal number of prefixes %d\n", len(t.Routes))

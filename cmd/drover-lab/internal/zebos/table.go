@@ -13,11 +13,11 @@ type Context int
 
 // The contexts of ZebOS's configuration mode.
 const (
-	Global Context = iota
-	RouterBGP
-	AddressFamily // ipv4 unicast inside router bgp
-	RouteMap
-	Line
+	Global        Context = iota // the top level
+	RouterBGP                    // "router bgp"
+	AddressFamily                // ipv4 unicast inside router bgp
+	RouteMap                     // "route-map"
+	Line                         // "line con" or "line vty": terminal settings, which are accepted and ignored
 )
 
 // Prompt is what imish shows in its prompt for the context.
@@ -29,19 +29,20 @@ func (c Context) Prompt() string {
 type use int
 
 const (
-	both      use = iota
-	inputOnly     // an accepted spelling; shown back as another entry
-	noOnly        // exists only after "no"
+	both      use = iota // accepted as input, and shown in the running configuration
+	inputOnly            // accepted as input, but shown as another entry or not at all
+	noOnly               // exists only after "no"
 )
 
-// entry is one row of the table. Patterns are in the language of pattern.go.
+// entry is one row of the table. In its patterns (see pattern.go), "<name:kind>" is an argument, "[ … ]" is
+// optional, and "~" marks where the "no" form, which undoes the command, may end.
 type entry struct {
 	in    Context // the block in which ZebOS accepts the line
-	zebos string
-	frr   string // FRR's lines, separated by "\n"; "" means the same as zebos, "-" means none
-	back  string // the form in FRR's running configuration; "" means the same as frr
-	no    string // FRR's form of "no …"; "" means "no " and frr up to its ~
-	opens Context
+	zebos string  // the command in ZebOS
+	frr   string  // FRR's lines, separated by "\n"; "" means the same as zebos, "-" means none
+	back  string  // the form in FRR's running configuration; "" means the same as frr
+	no    string  // FRR's form of "no …"; "" means "no " and frr up to its ~, "-" means none
+	opens Context // the block that the line opens; Global means none
 	use   use
 	af    bool // FRR keeps it inside address-family ipv4 unicast
 	inAF  bool // ZebOS also accepts the line inside the address family
@@ -53,7 +54,7 @@ type entry struct {
 // defaults explicitly, restores them on "no", and hides them in the running configuration. See expand in
 // running.go for how FRR's defaults are made visible.
 var entries = []entry{
-	// TMOS manages the host name, so it is accepted but never shown.
+	// A BIG-IP's operating system (TMOS) manages the host name, so the line is accepted but never shown.
 	{in: Global, zebos: "hostname <name:word>", use: inputOnly, no: "-"},
 	// Only the "no" form is supported: passwords are always shown in clear text.
 	{in: Global, zebos: "service password-encryption", frr: "-", no: "-", use: noOnly},
@@ -145,14 +146,15 @@ var entries = []entry{
 	{in: RouteMap, zebos: "set weight ~ <n:0..4294967295>"},
 }
 
+// extendedASN is the ZebOS command that allows four-byte AS numbers.
 const extendedASN = "bgp extended-asn-cap"
 
 // family opens the FRR block for the entries that have af set.
 const family = "address-family ipv4 unicast"
 
 // companions are the FRR lines that give a new BGP process ZebOS's defaults: eBGP needs no policy, networks are
-// announced without a route to them, timers are 30/90 s, and a single path is used. They are hidden in the
-// running configuration.
+// announced without a route to them, timers are 30/90 s, and a single path is used. They are hidden in the running
+// configuration. The lines in session go into the "router bgp" block, and those in family into its address family.
 var companions = struct{ session, family []string }{
 	session: []string{"no bgp ebgp-requires-policy", "no bgp network import-check", "timers bgp 30 90"},
 	family:  []string{"maximum-paths 1", "maximum-paths ibgp 1"},
@@ -161,9 +163,9 @@ var companions = struct{ session, family []string }{
 // rule is an entry with its patterns parsed.
 type rule struct {
 	entry
-	rank      int
+	rank      int // index in entries, which is the display order
 	zebosForm pattern
-	frrForm   pattern // of the last line
+	frrForm   pattern // the last line of frr, from which the "no" form is derived
 	backForm  pattern
 }
 

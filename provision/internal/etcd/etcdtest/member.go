@@ -16,11 +16,11 @@ import (
 // Member is a member of a test cluster.
 type Member struct {
 	Name       string
-	URL, Peer  string // https://127.0.0.1:…
-	Dir        string
-	*Process   // nil until started
+	URL, Peer  string // for clients and for peers: https://127.0.0.1:…
+	Dir        string // holds its certificates, data and log
+	*Process          // nil until started
 	ca         *CA
-	clientPair Pair
+	clientPair Pair // its own certificate, which Ready also uses as a client
 }
 
 // NewMember prepares the ports and certificates of a member. It does not start it.

@@ -83,8 +83,8 @@ func (r *Round) Submit(ctx context.Context, workloads []string) error {
 // Decided waits until the scheduler has placed or rejected each pod, and its decisions are final.
 // It returns the number of placed pods by workload.
 func (r *Round) Decided(ctx context.Context) (map[string]int, error) {
-	// A pod that a spread rule excluded is retried one second after another pod of its workload was
-	// placed.
+	// The scheduler retries a pod that a spread constraint excluded one second after another pod of its workload was
+	// placed. Such a rejection is therefore only final once no pod has been placed for this long.
 	const calm = 6 * time.Second
 	var placed map[string]int
 	bound, since := -1, time.Now()
@@ -119,6 +119,7 @@ func (r *Round) Decided(ctx context.Context) (map[string]int, error) {
 	return placed, err
 }
 
+// refused reports whether the scheduler has marked a pod as unschedulable.
 func refused(p *corev1.Pod) bool {
 	for _, c := range p.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable {

@@ -20,10 +20,10 @@ import (
 // node names have a prefix such as "r1-".
 type Round struct {
 	*Server
-	name      string
+	name      string // "r1", "r2", …: its namespace, and the prefix of its nodes
 	workloads map[string]*placement.Workload
-	owners    map[string]types.UID
-	pods      int
+	owners    map[string]types.UID // UID of each workload's ReplicaSet
+	pods      int                  // counter for unique pod names
 }
 
 const lastNode = "last"

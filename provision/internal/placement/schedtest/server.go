@@ -20,9 +20,9 @@ type Server struct {
 	client    *kubernetes.Clientset
 	api       *kubetest.Server
 	scheduler *etcdtest.Process
-	rounds    int
-	old       []string // existing nodes
-	spaces    []string // namespaces with pods
+	rounds    int      // number of test scenarios (Round) begun so far
+	old       []string // nodes of the current round, which the next one deletes
+	spaces    []string // namespaces whose pods the next round deletes
 }
 
 // Binaries are the programs of a Server.

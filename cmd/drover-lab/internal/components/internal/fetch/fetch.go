@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// maxSums bounds a file of digests; the largest known is a few kilobytes.
+// maxSums is the size limit of a checksum file, in bytes. The largest known one has a few kilobytes.
 const maxSums = 1 << 20
 
 // stall is how long a transfer may receive no data before it is aborted.
@@ -31,12 +31,12 @@ type Source struct {
 	Stall time.Duration
 }
 
-// File is one release file: Path begins with the host that publishes it.
+// File is a release file to download, with the sources of its expected digest.
 type File struct {
-	Path string
+	Path string // upstream URL without "https://"
 	// Sums is the path of upstream's checksum file. If there is none, Sums is empty and Pinned must be set.
 	Sums string
-	// Pinned is the SHA-256 known beforehand, if any.
+	// Pinned is the SHA-256 that drover-lab's source code specifies for the file, if any.
 	Pinned string
 }
 
@@ -76,7 +76,7 @@ func (s Source) Get(ctx context.Context, f File, dst string) (string, error) {
 	return got, nil
 }
 
-// Has returns nil when there is a file of that path.
+// Has returns nil if the source serves a file at path. It does not read the content.
 func (s Source) Has(ctx context.Context, path string) error {
 	body, _, err := s.open(ctx, path)
 	if err != nil {
@@ -113,8 +113,7 @@ func (s Source) published(ctx context.Context, f File) (string, error) {
 	return "", fmt.Errorf("%s: holds no SHA-256 of %s", s.url(f.Sums), name)
 }
 
-// findSum finds the digest of name in what sha256sum writes, or in a file that
-// holds nothing but a digest.
+// findSum returns the digest of the file name from text, or "". text is the output of sha256sum, or a bare digest.
 func findSum(text, name string) string {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
@@ -168,7 +167,7 @@ func (s Source) download(ctx context.Context, path, dst string) (digest string, 
 	return hex.EncodeToString(sum.Sum(nil)), nil
 }
 
-// alive resets a timer on each write.
+// alive is a writer that resets the stall timer on each write, so that the timer fires only if no data arrives.
 type alive struct {
 	timer *time.Timer
 	limit time.Duration
@@ -179,7 +178,7 @@ func (a alive) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// of says how much of a transfer arrived; length is negative when unknown.
+// of formats how many bytes of a transfer arrived. length is the total, or negative if unknown.
 func of(n, length int64) string {
 	if length < 0 {
 		return fmt.Sprintf("%d bytes", n)
@@ -187,6 +186,7 @@ func of(n, length int64) string {
 	return fmt.Sprintf("%d of %d bytes", n, length)
 }
 
+// open requests the file at path, and returns the response body and its Content-Length.
 func (s Source) open(ctx context.Context, path string) (io.ReadCloser, int64, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url(path), nil)
 	if err != nil {

@@ -16,6 +16,9 @@ import (
 	"strings"
 )
 
+// This file compiles a lab's components (Kubernetes, etcd, containerd and others) with the go command, in an
+// environment that makes the output independent of the user's settings.
+
 // Minimum is the oldest Go that compiles every component.
 const Minimum = "go1.26"
 
@@ -23,9 +26,9 @@ const Minimum = "go1.26"
 // changes the output.
 const Revision = 1
 
-// Build is one `go build` of a module's tools.
+// Build holds the options of one `go build`.
 type Build struct {
-	// Packages to build; empty means every tool the module names.
+	// Packages lists what to build. Empty means the packages of all tool directives in the module's go.mod.
 	Packages []string `json:"packages,omitempty"`
 	LDFlags  string   `json:"ldflags,omitempty"`
 	Tags     string   `json:"tags,omitempty"`
@@ -35,7 +38,7 @@ type Build struct {
 // Toolchain is the go command in PATH.
 type Toolchain struct {
 	Version string // such as "go1.26.8"
-	// kept holds the user's moduleSettings, from the environment or `go env -w`.
+	// kept holds the user's values of the variables in moduleSettings, from the environment or `go env -w`.
 	kept map[string]string
 }
 
@@ -72,7 +75,7 @@ func Find(ctx context.Context) (Toolchain, error) {
 	}
 	t.Version = t.kept["GOVERSION"]
 	delete(t.kept, "GOVERSION")
-	// A development build calls itself "devel …", which version cannot compare.
+	// A development build of Go reports "devel …", which cannot be compared and is accepted.
 	if version.IsValid(t.Version) && version.Compare(t.Version, Minimum) < 0 {
 		return Toolchain{}, fmt.Errorf("the go command in PATH is %s, and the components need %s or newer: install it (https://go.dev/dl) or use --download", t.Version, Minimum)
 	}
@@ -167,8 +170,8 @@ func (g Go) environ(cgo bool) []string {
 	return env
 }
 
-// changesBuild reports whether a variable of the environment could change what
-// go makes: all of go's own and those of the C compiler.
+// changesBuild reports whether an environment variable could change the build output. That is assumed for all
+// variables of the go command and of the C compiler.
 func changesBuild(name string) bool {
 	for _, prefix := range []string{"GO", "CGO_", "CC", "CXX", "PKG_CONFIG", "CPATH", "C_INCLUDE_PATH", "LIBRARY_PATH", "GCC_"} {
 		if strings.HasPrefix(name, prefix) {

@@ -32,18 +32,19 @@ func (e *CommandError) Error() string {
 
 func (e *CommandError) Unwrap() error { return e.Err }
 
+// command describes one invocation of the go command.
 type command struct {
 	dir    string
 	env    []string
 	argv   []string
 	stdout io.Writer
-	line   func(string)
+	line   func(string) // receives each line of standard error; may be nil
 }
 
 // run runs c in its own process group, and kills the whole group when ctx is canceled.
 func run(ctx context.Context, c command) error {
-	// The kernel sends the death signal when the thread that started the child
-	// ends, so the thread has to last as long as the child.
+	// The kernel sends Pdeathsig when the thread that started the child exits, so that thread must live as long as
+	// the child.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 
@@ -82,7 +83,7 @@ func readLines(r io.Reader, line func(string)) []string {
 			tail = tail[1:]
 		}
 	}
-	// A line too long for the scanner must not leave the writer blocked.
+	// The scanner stops at a line that is too long. Drain the pipe, so that the command does not block on it.
 	_, _ = io.Copy(io.Discard, r)
 	return tail
 }

@@ -25,7 +25,7 @@ const refAnnotation = "org.opencontainers.image.ref.name"
 type Spec struct {
 	// Base is a tar archive that becomes the first layer; empty means scratch.
 	Base    string
-	Entries []tree.Entry
+	Entries []tree.Entry // the files of the top layer
 	Config  v1.Config
 }
 

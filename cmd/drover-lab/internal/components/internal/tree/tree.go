@@ -15,6 +15,9 @@ import (
 	"time"
 )
 
+// This file writes reproducible tar archives from a list of entries. They become a lab's release tarballs and the
+// layers of its container images.
+
 // epoch returns the fixed modification time of all entries. It is not zero, because some programs treat a date
 // in 1970 as an error.
 func epoch() time.Time { return time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC) }
@@ -25,9 +28,9 @@ type Entry struct {
 	Name     string // without a leading slash
 	Mode     fs.FileMode
 	UID, GID int
-	File     string // a local file
+	File     string // path of a local file that has the content
 	Content  []byte
-	Symlink  string
+	Symlink  string            // the link's target
 	Hardlink string            // the name of an earlier entry
 	Xattrs   map[string]string // such as security.capability
 }
@@ -148,6 +151,7 @@ func add(tw *tar.Writer, e Entry) error {
 		if h.PAXRecords == nil {
 			h.PAXRecords = map[string]string{}
 		}
+		// This prefix is the convention for extended attributes in PAX headers.
 		h.PAXRecords["SCHILY.xattr."+name] = value
 	}
 	switch {
