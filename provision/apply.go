@@ -73,10 +73,10 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	r := recheckGates(ctx, e.Env, p, e.Run(ctx, p.Plan), sink, c.options.Now)
 	l.resetHosts = append(l.resetHosts, alreadyReset(p.Plan)...)
 	r.ByHand = manualBigIPs(p.found, p.Plan, r.Outcomes) // commands that the operator must enter on BIG-IPs
-	// Report the unreachable hosts (Away) as work for the next run, unless the command skips them for good.
+	// Report the unreachable hosts as work for the next run, unless the command skips them for good.
 	for _, h := range p.found.Scope.Hosts {
 		if p.Unreachable[h.Name] != nil && !p.found.Scope.SkipUnreachable {
-			r.Away = append(r.Away, h.Name)
+			r.Unreachable = append(r.Unreachable, h.Name)
 		}
 	}
 	return Result{Report: r, Rollbacks: rollBack(ctx, p, r)}

@@ -15,8 +15,8 @@ type CheckReport struct {
 	Cluster string
 	// Plan has the differences as its pending changes.
 	Plan plan.Plan
-	// Away has the error of each unreachable host, by name.
-	Away map[string]error
+	// Unreachable has the error of each unreachable host, by name.
+	Unreachable map[string]error
 	// Unseen lists the parts of the cluster that could not be observed.
 	Unseen []string
 	// Waiting describes the upgrades that the inventory asks for but `drover apply` does not install.
@@ -29,7 +29,7 @@ type CheckReport struct {
 
 // InSync reports whether everything was observed and matches the inventory.
 func (r CheckReport) InSync() bool {
-	return len(r.Away) == 0 && len(r.Unseen) == 0 && len(r.Plan.Pending()) == 0
+	return len(r.Unreachable) == 0 && len(r.Unseen) == 0 && len(r.Plan.Pending()) == 0
 }
 
 // Check probes every host in one round trip and compares the result with the inventory. It writes nothing. If
@@ -42,7 +42,7 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 	defer client.Close()
 	p, err := client.Plan(ctx, apply.Operation{})
 	if p != nil {
-		r.Plan, r.Away, r.Unseen, r.Waiting = p.Plan, maps.Clone(p.Unreachable), p.Unseen, p.Waiting
+		r.Plan, r.Unreachable, r.Unseen, r.Waiting = p.Plan, maps.Clone(p.Unreachable), p.Unseen, p.Waiting
 	}
 	if ctx.Err() != nil { // the observation may be incomplete
 		return r, orCause(ctx, err)

@@ -23,7 +23,7 @@ func TestWhatTheMastersAreTold(t *testing.T) {
 	lock := func() *Lock {
 		l, err := s.Lock(t.Context(), state, LockRequest{Reason: "test", Lease: time.Minute})
 		if err != nil {
-			t.Fatal(err, state.Away)
+			t.Fatal(err, state.Unreachable)
 		}
 		return l
 	}

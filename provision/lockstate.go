@@ -15,8 +15,8 @@ import (
 type LockState struct {
 	Cluster string
 	lock.State
-	// Away has the error of each master whose claim could not be read.
-	Away map[string]error
+	// Unreachable has the error of each master whose claim could not be read.
+	Unreachable map[string]error
 
 	unconnected map[string]error // the error of each host to which no SSH connection could be opened
 }
@@ -24,8 +24,8 @@ type LockState struct {
 // ReadLock connects to the masters and reads the lock. It changes nothing and needs no cluster.
 func (c *Client) ReadLock(ctx context.Context) LockState {
 	s := LockState{Cluster: c.cluster.Name, unconnected: c.fleet.ConnectAll(ctx, c.cluster.KubeMasters, nil, nil)}
-	s.State, s.Away = s.lockMasters(c).Show(ctx), maps.Clone(s.unconnected)
-	maps.Copy(s.Away, s.Failed)
+	s.State, s.Unreachable = s.lockMasters(c).Show(ctx), maps.Clone(s.unconnected)
+	maps.Copy(s.Unreachable, s.Failed)
 	return s
 }
 

@@ -13,8 +13,8 @@ type Snapshot struct {
 	SchemaVersion int `json:"schema_version"`
 	snapshot.Taken
 	Copy string `json:"copy,omitempty"` // path of the local copy
-	// Away has the error of each unreachable master.
-	Away map[string]error `json:"-"`
+	// Unreachable has the error of each unreachable master.
+	Unreachable map[string]error `json:"-"`
 }
 
 // Snapshot takes an etcd snapshot on a master. If the path "to" is not empty, it also downloads the snapshot there.
@@ -30,7 +30,7 @@ func (l *Lock) Snapshot(s LockState, to string) (Snapshot, error) {
 
 // takeSnapshot tries the masters in order until one succeeds.
 func (l *Lock) takeSnapshot(ctx context.Context, unreachable map[string]error, to string) (Snapshot, error) {
-	out := Snapshot{SchemaVersion: 1, Away: unreachable}
+	out := Snapshot{SchemaVersion: 1, Unreachable: unreachable}
 	var errs []error
 	for _, m := range l.client.cluster.KubeMasters {
 		if unreachable[m.Name] != nil {

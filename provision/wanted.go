@@ -75,7 +75,7 @@ func (w *rendering) assumed(ctx context.Context) (resource.Set, error) {
 		return r.All()
 	}
 	lists, probed := r.Inputs, w.Scope.Names() // a removal changes only the load balancers and peerings
-	lists.Away = func(name string) bool { return !probed[name] }
+	lists.Unreachable = func(name string) bool { return !probed[name] }
 	rs, err := desired.Balancers(lists)
 	return resource.Set{}.With(rs...).With(desired.Peerings(r.Inputs)...), err
 }
@@ -94,7 +94,7 @@ func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desi
 	// The command covers only some hosts. The others are treated as unreachable, so they get no resources.
 	if w.Scope.Partial(w.Cluster) {
 		r.Only = func(name string) bool { return w.Scope.Targets[name] }
-		r.Away = func(name string) bool {
+		r.Unreachable = func(name string) bool {
 			_, known := w.Cluster.Host(name) // not a BIG-IP or the cluster
 			return away[name] != nil || known && !w.Scope.Targets[name]
 		}
@@ -125,10 +125,10 @@ func (w *rendering) isAsAssumed() bool {
 func (w *rendering) inputs(away map[string]error) desired.Inputs {
 	in := desired.Inputs{
 		Cluster: w.Scope.Remaining(w.Cluster), Bundle: w.bundle, Kept: w.Kept,
-		Joins:      desired.Joins{Joining: w.Joining, StaleLearners: w.StaleLearners},
-		Now:        w.client.options.Now,
-		NewCluster: func() bool { return w.State.Phase != identity.Existing },
-		Away:       func(name string) bool { return away[name] != nil }, Rendered: &w.rendered,
+		Joins:       desired.Joins{Joining: w.Joining, StaleLearners: w.StaleLearners},
+		Now:         w.client.options.Now,
+		NewCluster:  func() bool { return w.State.Phase != identity.Existing },
+		Unreachable: func(name string) bool { return away[name] != nil }, Rendered: &w.rendered,
 		Releases: desired.Releases{Verify: w.client.options.Verify},
 		Run:      w.client.runID,
 	}
@@ -207,7 +207,7 @@ func (w *rendering) resets() ([]reset.Host, error) {
 	if len(w.Scope.Reset) == 0 {
 		return nil, nil
 	}
-	all, err := desired.Installed(desired.Inputs{Cluster: w.Cluster, Bundle: w.bundle, Now: w.client.options.Now, Away: func(string) bool { return false }})
+	all, err := desired.Installed(desired.Inputs{Cluster: w.Cluster, Bundle: w.bundle, Now: w.client.options.Now, Unreachable: func(string) bool { return false }})
 	if err != nil {
 		return nil, err
 	}

@@ -43,9 +43,9 @@ type CapacityReport struct {
 	Checks   []CapacityCheck
 	// Notes are warnings about expired or unused waivers: inventory entries that accept a failed check.
 	Notes diag.Problems
-	// Away has the error of each unreachable host. Warnings list other missing data.
-	Away     map[string]error
-	Warnings []string
+	// Unreachable has the error of each unreachable host. Warnings list other missing data.
+	Unreachable map[string]error
+	Warnings    []string
 }
 
 // CapacityFit summarizes which pods can be scheduled.
@@ -77,7 +77,7 @@ type CapacityTask struct {
 func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, task CapacityTask) CapacityReport {
 	s := surveyor{observed.ReadOnly(c, o)}
 	defer s.Fleet.Close()
-	out := CapacityReport{Tier: task.Tier, Away: map[string]error{}, Supposed: task.WhatIf.Supposed(c)}
+	out := CapacityReport{Tier: task.Tier, Unreachable: map[string]error{}, Supposed: task.WhatIf.Supposed(c)}
 	in := capacity.Inputs{Cluster: c}
 	var v Survey
 	if task.Tier > 0 {
@@ -85,8 +85,8 @@ func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, 
 		out.Warnings = s.capacityFacts(ctx, &in, v)
 	}
 	in = task.WhatIf.Suppose(in) // apply the what-if assumptions
-	for _, name := range in.Away {
-		out.Away[name] = v.Away[name]
+	for _, name := range in.Unreachable {
+		out.Unreachable[name] = v.Unreachable[name]
 	}
 	out.Cluster, out.Checks = in.Cluster, capacity.Tier0Of(in)
 	fits := capacity.Fits{}
@@ -103,7 +103,7 @@ func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, 
 	checked := capacity.UpToTier(task.Tier)
 	// A waiver is reported as unused only if its check ran on all hosts, and without assumptions.
 	out.Checks, out.Notes = capacity.Waive(out.Checks, in.Cluster, s.Now(), func(id string) bool {
-		return checked(id) && len(v.Away) == 0 && task.WhatIf.Nothing()
+		return checked(id) && len(v.Unreachable) == 0 && task.WhatIf.Nothing()
 	})
 	c.Quote(out.Notes) // adds the inventory's source lines
 	return out
@@ -111,7 +111,7 @@ func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, 
 
 // capacityFacts adds host facts and, if a cluster exists, its pods. It returns warnings.
 func (s surveyor) capacityFacts(ctx context.Context, in *capacity.Inputs, v Survey) []string {
-	in.Hosts, in.Away = map[string]capacity.HostFacts{}, slices.Sorted(maps.Keys(v.Away))
+	in.Hosts, in.Unreachable = map[string]capacity.HostFacts{}, slices.Sorted(maps.Keys(v.Unreachable))
 	for _, f := range v.Facts {
 		h, _ := s.Cluster.Host(f.Host)
 		in.Hosts[f.Host] = hostFacts(h, f)

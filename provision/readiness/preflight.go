@@ -28,9 +28,9 @@ type Facts = survey.Facts
 type Survey struct {
 	Cluster *inventory.Cluster
 	Facts   []Facts // in the inventory's order
-	// Away has the error of each unreachable host.
-	Away map[string]error
-	At   time.Time // when the facts were gathered
+	// Unreachable has the error of each unreachable host.
+	Unreachable map[string]error
+	At          time.Time // when the facts were gathered
 	// Capacity has the capacity checks that hosts which have yet to join do not pass. Only Preflight sets it.
 	Capacity []CapacityCheck
 }
@@ -57,7 +57,7 @@ func Preflight(ctx context.Context, c *inventory.Cluster, o fleet.Options) (Surv
 	}
 	v.Capacity = capacityOfNew(v)
 	var err error
-	if in.Reach, err = s.reachable(ctx, in.Facts, v.Away, mayHavePassword(c, v.Facts)); err == nil {
+	if in.Reach, err = s.reachable(ctx, in.Facts, v.Unreachable, mayHavePassword(c, v.Facts)); err == nil {
 		in.Puppet, err = s.managedOnNewHosts(ctx, in.Facts)
 	}
 	return v, preflight.Check(in), err
@@ -105,7 +105,7 @@ func (s surveyor) surveyAll(ctx context.Context) Survey {
 	unreachable := s.Fleet.ConnectAll(ctx, hosts, nil, nil)
 	seen, failed := SurveyHosts(ctx, s.Source, inventory.Names(hosts))
 	maps.Copy(unreachable, failed)
-	out := Survey{Cluster: s.Cluster, Facts: []Facts{}, Away: unreachable, At: s.Now()}
+	out := Survey{Cluster: s.Cluster, Facts: []Facts{}, Unreachable: unreachable, At: s.Now()}
 	for _, h := range s.Cluster.Hosts() {
 		if f, ok := seen[h.Name]; ok {
 			out.Facts = append(out.Facts, f)

@@ -128,7 +128,7 @@ func (s surveyor) managedOnNewHosts(ctx context.Context, seen map[string]Facts) 
 		return nil, err
 	}
 	all, err := desired.Installed(desired.Inputs{
-		Cluster: s.Cluster, Bundle: bundle, Now: s.Now, Away: func(name string) bool { return programs[name] == "" },
+		Cluster: s.Cluster, Bundle: bundle, Now: s.Now, Unreachable: func(name string) bool { return programs[name] == "" },
 	})
 	if err != nil {
 		return nil, err

@@ -87,9 +87,9 @@ type Report struct {
 	// ByHand has the state of the BGP sessions of manually configured BIG-IPs at the end of the run, with the
 	// commands that the operator must still enter there.
 	ByHand []plan.ByHand
-	// Away are the unreachable hosts of the inventory. They were not changed, and their state is unknown.
-	Away []string
-	Took time.Duration
+	// Unreachable names hosts of the inventory. They were not changed, and their state is unknown.
+	Unreachable []string
+	Took        time.Duration
 	// Stopped is why the run was stopped early, or nil if it ran to its end.
 	Stopped error
 }

@@ -123,7 +123,7 @@ func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeSta
 		out.Node = NodeStatus{Ready: node.Trouble == "", Cordoned: node.Cordoned, Why: node.Trouble}
 	}
 	if why := o.Unreachable[h.Name]; why != nil {
-		out.Away = strings.TrimPrefix(why.Error(), h.Name+": ")
+		out.Unreachable = strings.TrimPrefix(why.Error(), h.Name+": ")
 		return out
 	}
 	out.Components = o.components(h.Name)

@@ -101,8 +101,8 @@ func (s Status) findProblems() []string {
 	}
 	out = append(out, s.unreachedProblems()...)
 	for _, h := range s.Hosts {
-		if h.Away != "" {
-			add("%s: it is unreachable: %s", h.Name, h.Away)
+		if h.Unreachable != "" {
+			add("%s: it is unreachable: %s", h.Name, h.Unreachable)
 			continue
 		}
 		if assess.IsRefused(s.Refusals, h.Name) || h.isBare() && h.Node.Why == NoNode { // already reported
@@ -191,7 +191,7 @@ func (s Status) findProblems() []string {
 func (s Status) sessions() BGPStatus {
 	reported, isNew := map[string]bool{}, s.newHosts()
 	for _, h := range s.Hosts {
-		reported[h.Name] = h.Away != "" || h.isBare() || h.isNew() || s.networkFails(h) || assess.IsRefused(s.Refusals, h.Name)
+		reported[h.Name] = h.Unreachable != "" || h.isBare() || h.isNew() || s.networkFails(h) || assess.IsRefused(s.Refusals, h.Name)
 	}
 	b := s.BGP
 	b.BigIPs, b.Mesh = slices.Clone(b.BigIPs), nil

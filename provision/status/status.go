@@ -34,7 +34,7 @@ type Status struct {
 type HostStatus struct {
 	Name         string         `json:"name"`
 	Role         inventory.Role `json:"role"`
-	Away         string         `json:"away,omitempty"` // the SSH error; components and certificates are then empty
+	Unreachable  string         `json:"away,omitempty"` // the SSH error; components and certificates are then empty
 	Components   []Component    `json:"components"`
 	Certificates []Expiry       `json:"certificates"` // soonest first
 	Node         NodeStatus     `json:"node"`

@@ -56,7 +56,7 @@ func TestJudge(t *testing.T) {
 		"new": {func(s *Status) { s.Standing, s.API.OK = "new", false },
 			[]string{"there is no cluster \"prod1\" yet: `drover apply` makes it"}},
 		"a host away": {func(s *Status) {
-			s.Hosts[0] = HostStatus{Name: "n", Away: "timeout", Node: NodeStatus{Ready: true}}
+			s.Hosts[0] = HostStatus{Name: "n", Unreachable: "timeout", Node: NodeStatus{Ready: true}}
 			s.BGP.BigIPs[0].Sessions[0] = BGPSession{Host: "n", Why: hostUnreachable}
 		}, []string{"n: it is unreachable: timeout"}},
 		"a unit failed":    {func(s *Status) { s.Hosts[0].Components[1].State = "failed" }, []string{"n: drover-haproxy.service is failed"}},

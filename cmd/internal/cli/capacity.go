@@ -93,7 +93,7 @@ self-contained page. Exit code 0: no check FAILs; 3: a check FAILs and is not wa
 			if err := c.Context().Err(); err != nil {
 				return err
 			}
-			a.view.Away("could not be asked", r.Away) // warn about unreachable hosts
+			a.view.Unreachable("could not be asked", r.Unreachable)
 			if err := showCapacity(a, r, format.Format); err != nil {
 				return err
 			}
@@ -118,15 +118,15 @@ func showCapacity(a *app, r readiness.CapacityReport, f view.Format) error {
 }
 
 // capacityCode returns the exit code for a printed report, as an error. A failed check takes precedence over
-// unreachable hosts (r.Away). Warnings count only with --fail-on=warn, and include problems with waivers (r.Notes)
+// unreachable hosts. Warnings count only with --fail-on=warn, and include problems with waivers (r.Notes)
 // and missing data (r.Warnings).
 func capacityCode(r readiness.CapacityReport, on failOn) error {
 	worst := readiness.CapacityWorst(r.Checks)
 	switch {
 	case worst == readiness.CapacityFail:
 		return codeError{code: exitCapacity}
-	case len(r.Away) > 0:
-		return unreachableExitCode(r.Away)
+	case len(r.Unreachable) > 0:
+		return unreachableExitCode(r.Unreachable)
 	case on == failOnWarn && (worst == readiness.CapacityWarn || len(r.Notes)+len(r.Warnings) > 0):
 		return codeError{code: exitWarnings}
 	}

@@ -66,13 +66,13 @@ func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.C
 }
 
 // checkCode returns the exit code of a check whose report was printed. If another run holds the cluster-wide
-// lock (r.Run) and uses the same inventory (r.Same), the check succeeds. r.Away lists unreachable hosts.
+// lock (r.Run) and uses the same inventory (r.Same), the check succeeds.
 func checkCode(r provision.CheckReport) error {
 	switch {
 	case r.Run != nil && r.Same:
 		return nil
-	case len(r.Away) > 0:
-		return unreachableExitCode(r.Away)
+	case len(r.Unreachable) > 0:
+		return unreachableExitCode(r.Unreachable)
 	case !r.InSync():
 		return codeError{code: exitChanges}
 	case r.Run != nil: // in sync now, but a run with a different or unknown inventory is active

@@ -53,7 +53,7 @@ with a key that only the masters have, so also back up
 			if err != nil {
 				return err
 			}
-			a.view.Away("could not be asked", s.Away) // warn about unreachable masters
+			a.view.Unreachable("could not be asked", s.Unreachable)
 			return a.view.Snapshot(s, format)
 		},
 	}

@@ -181,7 +181,7 @@ func requireAllReached(ctx context.Context, a *app, what string, unreachable map
 	if len(unreachable) == 0 {
 		return nil
 	}
-	a.view.Away(what, unreachable)
+	a.view.Unreachable(what, unreachable)
 	a.view.Note("nothing was written, because the inventory would be incomplete: fix this, or leave the host out and add it later")
 	return unreachableExitCode(unreachable)
 }
@@ -201,7 +201,7 @@ func tryInventory(ctx context.Context, a *app, i *firstInventory, d provision.Dr
 		return err
 	}
 	s := readiness.GatherFacts(ctx, c, a.runOptions(nil).Options)
-	return requireAllReached(ctx, a, "was reached, but not with the name, address and user that the inventory would have", s.Away)
+	return requireAllReached(ctx, a, "was reached, but not with the name, address and user that the inventory would have", s.Unreachable)
 }
 
 // writeFirst prints the notes about the generated inventory, writes it to a new file or to standard output, and

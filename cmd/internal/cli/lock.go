@@ -68,7 +68,7 @@ nothing. Exit code 69: a master is unreachable.`,
 			if err := a.view.Lock(s, format); err != nil {
 				return err
 			}
-			return unreachableExitCode(s.Away)
+			return unreachableExitCode(s.Unreachable)
 		},
 	}
 	outputFlag(c, &format)
@@ -76,7 +76,7 @@ nothing. Exit code 69: a master is unreachable.`,
 	return c
 }
 
-// readLock reads the lock and warns about unreachable masters, whose errors are in the result's Away.
+// readLock reads the lock and warns about unreachable masters, whose errors are in the result's Unreachable.
 func readLock(ctx context.Context, a *app, cluster *inventory.Cluster) (provision.LockState, error) {
 	client := provision.NewClient(cluster, a.runOptions(nil))
 	defer client.Close()
@@ -84,7 +84,7 @@ func readLock(ctx context.Context, a *app, cluster *inventory.Cluster) (provisio
 	if ctx.Err() != nil {
 		return s, context.Cause(ctx)
 	}
-	a.view.Away("could not be asked", s.Away)
+	a.view.Unreachable("could not be asked", s.Unreachable)
 	return s, nil
 }
 
@@ -113,7 +113,7 @@ at most two minutes, and immediately for runs on the same machine.`,
 				return err
 			}
 			if len(s.Masters) == 0 { // no master answered
-				return unreachableExitCode(s.Away)
+				return unreachableExitCode(s.Unreachable)
 			}
 			if !s.Held && !s.Claimed() { // no run has a valid lease, not even on a minority of the masters
 				return a.view.Line("nothing to break.")

@@ -32,7 +32,7 @@ func factsCommand(a *app) *cobra.Command {
 			if err := a.view.Facts(s, format); err != nil {
 				return err
 			}
-			return unreachableExitCode(s.Away)
+			return unreachableExitCode(s.Unreachable)
 		},
 	}
 	outputFlag(c, &format)
@@ -82,7 +82,7 @@ unreachable, whatever was found on the others.`,
 			if err := a.view.Preflight(s, problems, format); err != nil {
 				return err
 			}
-			if err := unreachableExitCode(s.Away); err != nil {
+			if err := unreachableExitCode(s.Unreachable); err != nil {
 				return err
 			}
 			if problems.HasErrors() {
@@ -97,12 +97,12 @@ unreachable, whatever was found on the others.`,
 	return c
 }
 
-// warnNotSurveyed warns about the unreachable hosts (s.Away), whose facts could not be gathered. If the command was
+// warnNotSurveyed warns about the unreachable hosts, whose facts could not be gathered. If the command was
 // interrupted, it returns that error instead.
 func warnNotSurveyed(ctx context.Context, a *app, s readiness.Survey) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	a.view.Away("could not be asked", s.Away)
+	a.view.Unreachable("could not be asked", s.Unreachable)
 	return nil
 }

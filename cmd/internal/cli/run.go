@@ -263,7 +263,7 @@ func (r *runner) planAgain() error {
 func (r *runner) warn(p, previous *provision.Plan) {
 	unreachable := maps.Clone(p.Unreachable)
 	maps.DeleteFunc(unreachable, func(name string, _ error) bool { return previous.Unreachable[name] != nil })
-	r.app.view.Away(cmp.Or(r.leftOut, "is left out"), unreachable)
+	r.app.view.Unreachable(cmp.Or(r.leftOut, "is left out"), unreachable)
 	for _, w := range p.Warnings {
 		if !slices.Contains(previous.Warnings, w) {
 			r.app.view.Warn("%s", w)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/status"
 )
 
@@ -78,7 +79,7 @@ func bigIPSummary(f5 status.BigIPStatus) string {
 	case f5.Verified && len(f5.Findings) == 0:
 		return text + " at both ends, routes as wanted"
 	case f5.Verified:
-		return text + " at both ends, " + count(len(f5.Findings), "finding")
+		return text + " at both ends, " + listing.Count(len(f5.Findings), "finding")
 	case f5.Manage == inventory.ManageManual:
 		return text + " at the hosts' end; its own is unverified: it is managed by hand"
 	}

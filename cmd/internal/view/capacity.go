@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/readiness"
 )
 
@@ -19,7 +20,7 @@ type capacityReportJSON struct {
 	Checks        []capacityJSON            `json:"checks"`
 	Problems      []problem                 `json:"problems"`         // mistakes in the waivers
 	Warnings      []string                  `json:"warnings"`         // other data that is missing
-	Away          map[string]string         `json:"away"`             // unreachable hosts, with the reason
+	Unreachable   map[string]string         `json:"away"`             // unreachable hosts, with the reason
 	Supposed      []string                  `json:"supposed"`         // what-if assumptions, such as added nodes
 	Growth        *readiness.CapacityGrowth `json:"growth,omitempty"` // how many more nodes can be added
 }
@@ -29,7 +30,7 @@ func (v View) Capacity(r readiness.CapacityReport, f Format) error {
 	if f == JSON {
 		return v.json(capacityReportJSON{
 			SchemaVersion: 1, Cluster: r.Cluster.Name, Tier: r.Tier, Worst: readiness.CapacityWorst(r.Checks), Summary: r.Summary,
-			Checks: capacityChecksJSON(r.Checks), Problems: problemsJSON(r.Notes), Warnings: list(r.Warnings), Away: reasons(r.Away),
+			Checks: capacityChecksJSON(r.Checks), Problems: problemsJSON(r.Notes), Warnings: list(r.Warnings), Unreachable: reasons(r.Unreachable),
 			Supposed: list(r.Supposed), Growth: r.Growth,
 		})
 	}
@@ -40,8 +41,8 @@ func (v View) Capacity(r readiness.CapacityReport, f Format) error {
 	var b strings.Builder
 	s := r.Summary
 	b.WriteString(supposedText(r.Supposed))
-	fmt.Fprintf(&b, "cluster %s: %s, %s; profile %s; %s may be lost\n\n", r.Cluster.Name, count(s.Masters, "master"), count(s.Nodes, "node"),
-		s.Profile, count(s.Tolerate, "failure domain"))
+	fmt.Fprintf(&b, "cluster %s: %s, %s; profile %s; %s may be lost\n\n", r.Cluster.Name, listing.Count(s.Masters, "master"), listing.Count(s.Nodes, "node"),
+		s.Profile, listing.Count(s.Tolerate, "failure domain"))
 	table(&b, summaryRows(s))
 	b.WriteString("\n")
 	table(&b, domainRows(s))
@@ -63,7 +64,7 @@ func summaryRows(s readiness.CapacitySummary) []string {
 		fmt.Sprintf("services\t%d addresses in %s", a.Services, a.ServiceCIDR),
 	}
 	if s.Mesh > 0 {
-		rows = append(rows, fmt.Sprintf("mesh\t%s between %s", count(s.Mesh, "BGP session"), count(s.Masters+s.Nodes, "host")))
+		rows = append(rows, fmt.Sprintf("mesh\t%s between %s", listing.Count(s.Mesh, "BGP session"), listing.Count(s.Masters+s.Nodes, "host")))
 	}
 	of := func(max int) string {
 		if max == 0 {
@@ -75,13 +76,13 @@ func summaryRows(s readiness.CapacitySummary) []string {
 		rows = append(rows, fmt.Sprintf("%s\t%d%s BGP sessions, %d%s routes", f5.Name, f5.Sessions, of(f5.MaxPeers), f5.Routes, of(f5.MaxRoutes)))
 	}
 	if s.Pods > 0 {
-		rows = append(rows, fmt.Sprintf("declared\t%s ask for %s CPU and %s", count(s.Pods, "pod"), cores(s.Declared.CPU), gibibytes(int64(s.Declared.Memory))))
+		rows = append(rows, fmt.Sprintf("declared\t%s ask for %s CPU and %s", listing.Count(s.Pods, "pod"), cores(s.Declared.CPU), gibibytes(int64(s.Declared.Memory))))
 	}
 	if s.Running != nil {
 		rows = append(rows, fmt.Sprintf("running\tpods ask for %s CPU and %s", cores(s.Running.CPU), gibibytes(int64(s.Running.Memory))))
 	}
 	if s.Allocatable != nil {
-		rows = append(rows, fmt.Sprintf("room\t%s CPU and %s on %s", cores(s.Allocatable.CPU), gibibytes(int64(s.Allocatable.Memory)), count(s.Allocatable.Hosts, "host")))
+		rows = append(rows, fmt.Sprintf("room\t%s CPU and %s on %s", cores(s.Allocatable.CPU), gibibytes(int64(s.Allocatable.Memory)), listing.Count(s.Allocatable.Hosts, "host")))
 	}
 	return rows
 }

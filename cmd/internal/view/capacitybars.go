@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/readiness"
 )
 
@@ -87,7 +88,7 @@ type domainRow struct {
 // Running is what the pods on them request. Each is nil if it is unknown.
 func domainsOf(r readiness.CapacityReport) domainSection {
 	s := r.Summary
-	out := domainSection{Lost: fmt.Sprintf("%s may be lost.", count(s.Tolerate, "failure domain"))}
+	out := domainSection{Lost: fmt.Sprintf("%s may be lost.", listing.Count(s.Tolerate, "failure domain"))}
 	if s.Allocatable != nil {
 		out.Legend = "A bar is as long as what the domain's hosts have for pods, beside DaemonSets; the narrower bar inside is what pods there ask for, striped where that is more than there is."
 	}
@@ -100,10 +101,10 @@ func domainsOf(r readiness.CapacityReport) domainSection {
 		}
 	}
 	for _, d := range s.Domains {
-		row := domainRow{Name: cmp.Or(d.Name, "No failure domain"), Hosts: count(d.Masters, "master") + ", " + count(d.Nodes, "node")}
+		row := domainRow{Name: cmp.Or(d.Name, "No failure domain"), Hosts: listing.Count(d.Masters, "master") + ", " + listing.Count(d.Nodes, "node")}
 		switch {
 		case d.Allocatable != nil:
-			row.Hosts += fmt.Sprintf("; room on %s", count(d.Allocatable.Hosts, "host"))
+			row.Hosts += fmt.Sprintf("; room on %s", listing.Count(d.Allocatable.Hosts, "host"))
 			row.Bars = domainBars(d, cpu, memory)
 		case r.Tier == 0: // the report was made from the inventory alone
 			row.Why = "Its resources are unknown: tier 0 contacts no host."

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/readiness"
 )
 
@@ -49,7 +50,7 @@ func fitText(s readiness.CapacitySummary) string {
 // placedText describes one simulation: how many pods fit on all hosts, and how many still fit (Left) without the
 // failure domains whose loss is worst (Without).
 func placedText(f *readiness.CapacityFit) string {
-	text := fmt.Sprintf("%d of %s find a place", f.Placed, count(f.Pods, "pod"))
+	text := fmt.Sprintf("%d of %s find a place", f.Placed, listing.Count(f.Pods, "pod"))
 	if !f.Exact && f.Placed < f.Pods { // Placed is a lower bound: more may fit in some scheduling orders
 		text += " in any order"
 	}
@@ -64,7 +65,7 @@ func placedText(f *readiness.CapacityFit) string {
 		}
 	}
 	if f.Unseen > 0 { // hosts whose resources are unknown; they got no pods
-		text += fmt.Sprintf("; %s not probed", count(f.Unseen, "host"))
+		text += fmt.Sprintf("; %s not probed", listing.Count(f.Unseen, "host"))
 	}
 	return text
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/readiness"
 )
 
@@ -137,20 +138,20 @@ func judgement(r readiness.CapacityReport) capacityVerdict {
 	if len(r.Supposed) > 0 { // mention the assumptions, because the result may be quoted on its own
 		out.Text = "Supposed: " + strings.ToLower(out.Text[:1]) + out.Text[1:]
 	}
-	if n := len(r.Away); n > 0 { // unreachable hosts
-		out.Text += fmt.Sprintf(" The report is incomplete: %s could not be asked.", count(n, "host"))
+	if n := len(r.Unreachable); n > 0 {
+		out.Text += fmt.Sprintf(" The report is incomplete: %s could not be asked.", listing.Count(n, "host"))
 	} else if len(r.Warnings) > 0 {
 		out.Text += " The report is incomplete."
 	}
 	return out
 }
 
-// unknown lists what the report lacks: unreachable hosts (Away) and other missing data (Warnings). It also lists
+// unknown lists what the report lacks: unreachable hosts and other missing data (Warnings). It also lists
 // mistakes in the inventory's waivers (Notes).
 func (v View) unknown(r readiness.CapacityReport) []note {
 	var notes []note
-	for _, name := range slices.Sorted(maps.Keys(r.Away)) {
-		notes = append(notes, note{On: name, Text: "could not be asked: " + v.clean(r.Away[name].Error())})
+	for _, name := range slices.Sorted(maps.Keys(r.Unreachable)) {
+		notes = append(notes, note{On: name, Text: "could not be asked: " + v.clean(r.Unreachable[name].Error())})
 	}
 	for _, w := range r.Warnings {
 		notes = append(notes, note{Text: v.clean(w)})
@@ -171,13 +172,13 @@ func facts(s readiness.CapacitySummary) []fact {
 	a := s.Addresses
 	all := []fact{
 		{Name: "Hosts", Text: fmt.Sprintf("%s and %s in %s, of which %d may be lost; profile %s",
-			count(s.Masters, "master"), count(s.Nodes, "node"), domainsText(s.Domains), s.Tolerate, s.Profile)},
+			listing.Count(s.Masters, "master"), listing.Count(s.Nodes, "node"), domainsText(s.Domains), s.Tolerate, s.Profile)},
 		{Name: "Pod addresses", Text: fmt.Sprintf("%d addresses in %s", a.Pods, a.PodCIDR),
 			Bars: bars(limited(fmt.Sprintf("Blocks of /%d", a.BlockSize), a.BlocksUsed, a.Blocks, "may be needed"))},
 		{Name: "Service addresses", Text: fmt.Sprintf("%d addresses in %s", a.Services, a.ServiceCIDR)},
 	}
 	if s.Mesh > 0 {
-		all = append(all, fact{Name: "BGP mesh", Text: fmt.Sprintf("%s between %s", count(s.Mesh, "session"), count(s.Masters+s.Nodes, "host"))})
+		all = append(all, fact{Name: "BGP mesh", Text: fmt.Sprintf("%s between %s", listing.Count(s.Mesh, "session"), listing.Count(s.Masters+s.Nodes, "host"))})
 	}
 	for _, f5 := range s.BigIPs {
 		all = append(all, fact{Name: "BIG-IP " + f5.Name, Text: peeringText(f5), Bars: bars(
@@ -186,14 +187,14 @@ func facts(s readiness.CapacitySummary) []fact {
 		)})
 	}
 	if s.Pods > 0 {
-		all = append(all, asking("Declared workloads", count(s.Pods, "pod")+" ask", s.Declared, s.Allocatable))
+		all = append(all, asking("Declared workloads", listing.Count(s.Pods, "pod")+" ask", s.Declared, s.Allocatable))
 	}
 	if s.Running != nil {
 		all = append(all, asking("What runs", "pods that are not a DaemonSet's ask", *s.Running, s.Allocatable))
 	}
 	room := fact{Name: "Room for pods", Text: "not known: no host that takes ordinary pods was probed"}
 	if s.Allocatable != nil {
-		room.Text = fmt.Sprintf("%s on %s, without what DaemonSets ask for", roomText(*s.Allocatable), count(s.Allocatable.Hosts, "host"))
+		room.Text = fmt.Sprintf("%s on %s, without what DaemonSets ask for", roomText(*s.Allocatable), listing.Count(s.Allocatable.Hosts, "host"))
 	}
 	return append(all, room)
 }
@@ -206,9 +207,9 @@ func domainsText(domains []readiness.CapacityDomain) string {
 			n, unassigned = n-1, d.Masters+d.Nodes
 		}
 	}
-	text := count(n, "failure domain")
+	text := listing.Count(n, "failure domain")
 	if unassigned > 0 {
-		text += fmt.Sprintf(" (and %s without a failure domain)", count(unassigned, "host"))
+		text += fmt.Sprintf(" (and %s without a failure domain)", listing.Count(unassigned, "host"))
 	}
 	return text
 }
@@ -217,10 +218,10 @@ func domainsText(domains []readiness.CapacityDomain) string {
 func peeringText(f5 readiness.CapacityPeering) string {
 	var parts []string
 	if f5.MaxPeers == 0 {
-		parts = append(parts, count(f5.Sessions, "BGP session")+" (the inventory sets no limit)")
+		parts = append(parts, listing.Count(f5.Sessions, "BGP session")+" (the inventory sets no limit)")
 	}
 	if f5.MaxRoutes == 0 {
-		parts = append(parts, count(int(f5.Routes), "route")+" (the inventory sets no limit)")
+		parts = append(parts, listing.Count(int(f5.Routes), "route")+" (the inventory sets no limit)")
 	}
 	return strings.Join(parts, "; ")
 }

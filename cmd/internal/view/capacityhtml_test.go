@@ -83,8 +83,8 @@ func capacityOf() readiness.CapacityReport {
 			Code: "capacity-waiver-expired", Summary: "the waiver of node-swap has expired", Detail: "its last day was 2020-12-31",
 			Fix: "mend it, or set a later day", At: at,
 		}},
-		Away:     map[string]error{"kube-node-9": errors.New("dial tcp 10.90.0.29:22: i/o timeout\n\x1b[31m" + markup)},
-		Warnings: []string{"the cluster could not be asked for its pods' requests: hunter2 was refused"},
+		Unreachable: map[string]error{"kube-node-9": errors.New("dial tcp 10.90.0.29:22: i/o timeout\n\x1b[31m" + markup)},
+		Warnings:    []string{"the cluster could not be asked for its pods' requests: hunter2 was refused"},
 	}
 }
 

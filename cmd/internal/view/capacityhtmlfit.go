@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/readiness"
 )
 
@@ -73,13 +74,13 @@ func (v View) fits(r readiness.CapacityReport) []placedGroup {
 	}
 	for _, k := range kindsOf(r.Summary) {
 		f := k.fit
-		g := placedGroup{Name: k.name, Text: fmt.Sprintf("%d of %s find a place", f.Placed, count(f.Pods, "pod"))}
+		g := placedGroup{Name: k.name, Text: fmt.Sprintf("%d of %s find a place", f.Placed, listing.Count(f.Pods, "pod"))}
 		if !f.Exact && f.Placed < f.Pods { // Placed is a lower bound
 			g.Text += " in whatever order they come; in some, more may"
 		}
 		g.Text += "."
 		if f.Unseen > 0 { // hosts whose resources are unknown
-			g.Text += fmt.Sprintf(" Nothing was placed on %s of which nothing is known.", count(f.Unseen, "host"))
+			g.Text += fmt.Sprintf(" Nothing was placed on %s of which nothing is known.", listing.Count(f.Unseen, "host"))
 		}
 		for _, w := range f.Workloads {
 			g.Rows = append(g.Rows, workloadRow{v.clean(w.Name), v.clean(w.Why), roomFor(w)})
@@ -91,7 +92,7 @@ func (v View) fits(r readiness.CapacityReport) []placedGroup {
 
 // roomFor returns the bar of one workload. Each has its own scale, because their pods differ in size.
 func roomFor(w readiness.CapacityWorkloadFit) bar {
-	text := fmt.Sprintf("%d of %s placed; room for %d more", w.Placed, count(w.Pods, "pod"), w.More)
+	text := fmt.Sprintf("%d of %s placed; room for %d more", w.Placed, listing.Count(w.Pods, "pod"), w.More)
 	has := w.Pods + w.More
 	if w.Placed < w.Pods { // show the shortage, even if another scheduling order would leave room
 		has = w.Placed
@@ -145,7 +146,7 @@ func lossText(f *readiness.CapacityFit) string {
 		text += "of those that hold the most the worst to lose (not all were tried)"
 	}
 	if lost := f.Pods - f.Left; lost > 0 {
-		return text + fmt.Sprintf(": %s may find no place.", count(lost, "pod"))
+		return text + fmt.Sprintf(": %s may find no place.", listing.Count(lost, "pod"))
 	}
 	return text + ": all pods find a place."
 }
@@ -202,7 +203,7 @@ func (v View) growth(g *readiness.CapacityGrowth) growthSection {
 			// The limit is already exceeded.
 			row.Many, row.With = "No more", "It has run out already"
 		default:
-			row.Many, row.With = count(l.Nodes, "more node"), fmt.Sprintf("With %d more", l.Nodes+1)
+			row.Many, row.With = listing.Count(l.Nodes, "more node"), fmt.Sprintf("With %d more", l.Nodes+1)
 		}
 		out.Rows = append(out.Rows, row)
 	}

@@ -30,14 +30,14 @@ func (v View) Check(r provision.CheckReport) error {
 	for _, why := range r.Unseen { // parts of the cluster that could not be observed
 		lines = append(lines, "not known: "+why)
 	}
-	lines = append(lines, unreachableLines(r.Away)...)
+	lines = append(lines, unreachableLines(r.Unreachable)...)
 	lines = append(lines, differing(r.Plan)...)
 	// Waiting has the lines about pending upgrades, which are always shown.
 	lines = listing.First(lines, maxCheckLines-len(r.Waiting))
 	if pending, all := len(r.Plan.Pending()), len(r.Plan.Changes); !r.InSync() {
 		last := fmt.Sprintf("%s: %d of %d resources differ from the inventory", r.Cluster, pending, all)
-		if n := len(r.Away); n > 0 {
-			last += fmt.Sprintf("; %s could not be probed", count(n, "host"))
+		if n := len(r.Unreachable); n > 0 {
+			last += fmt.Sprintf("; %s could not be probed", listing.Count(n, "host"))
 		}
 		lines = append(lines, last+"; `drover plan --full` shows all")
 	}
@@ -63,7 +63,7 @@ func unreachableLines(away map[string]error) (lines []string) {
 	names := slices.Sorted(maps.Keys(away))
 	for i, name := range names {
 		if i == maxCheckUnreachable {
-			return append(lines, fmt.Sprintf("%s could not be probed: %s", count(len(names)-i, "more host"), listed(names[i:])))
+			return append(lines, fmt.Sprintf("%s could not be probed: %s", listing.Count(len(names)-i, "more host"), listed(names[i:])))
 		}
 		lines = append(lines, fmt.Sprintf("%s could not be probed: %v", name, away[name]))
 	}
@@ -105,7 +105,7 @@ func differing(p plan.Plan) []string {
 		lines[i] = fmt.Sprintf("%s: %s", listing.Short(one.hosts, maxNamedHosts), one.text)
 	}
 	if unseen > 0 {
-		lines = append(lines, fmt.Sprintf("%s of the cluster cannot be seen now", count(unseen, "resource")))
+		lines = append(lines, fmt.Sprintf("%s of the cluster cannot be seen now", listing.Count(unseen, "resource")))
 	}
 	return lines
 }

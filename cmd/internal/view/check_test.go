@@ -50,7 +50,7 @@ func TestACheckTellsOfAnUpgrade(t *testing.T) {
 func TestACheckTellsTheMostImportantFirst(t *testing.T) {
 	r := provision.CheckReport{
 		Cluster: "c", Unseen: []string{"the API could not be asked: refused\nand\x1b[31m refused"},
-		Away: map[string]error{"n9": errors.New("no route")},
+		Unreachable: map[string]error{"n9": errors.New("no route")},
 		Plan: plan.Plan{Changes: []plan.Change{
 			change("m1", "file:/etc/a", plan.Create, "absent"),
 			change("m1", "sysctl:k", plan.Update, "it is sha256:0123, not sha256:4567"),
@@ -74,9 +74,9 @@ c: 5 of 6 resources differ from the inventory; 1 host could not be probed; ` + "
 
 // However much is wrong, it fits on a screen, and the last line sums it up.
 func TestACheckFitsOnAScreen(t *testing.T) {
-	r := provision.CheckReport{Cluster: "c", Away: map[string]error{}}
+	r := provision.CheckReport{Cluster: "c", Unreachable: map[string]error{}}
 	for n := range 100 {
-		r.Away[fmt.Sprintf("n%03d", n)] = errors.New(strings.Repeat("x", 1000))
+		r.Unreachable[fmt.Sprintf("n%03d", n)] = errors.New(strings.Repeat("x", 1000))
 		r.Plan.Changes = append(r.Plan.Changes, change("m1", fmt.Sprintf("file:%d", n), plan.Create, "absent"))
 	}
 	lines := strings.Split(strings.TrimSuffix(told(t, r), "\n"), "\n")

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/report"
 )
@@ -164,7 +165,7 @@ func (b *batch) text() string {
 	where := ""
 	switch {
 	case len(b.hosts) > 1:
-		where = " on " + count(len(b.hosts), "host")
+		where = " on " + listing.Count(len(b.hosts), "host")
 	case !b.hosts[plan.ClusterHost]: // ClusterHost stands for resources that are not on a host
 		for name := range b.hosts {
 			where = " on " + name

@@ -35,10 +35,10 @@ type lockClaimJSON struct {
 
 // lockMasterJSON is the latest claim on one master.
 type lockMasterJSON struct {
-	Name     string         `json:"name"`
-	Away     string         `json:"away,omitempty"`     // why the master could not be read
-	Released bool           `json:"released,omitempty"` // the run has released its claim
-	Claim    *lockClaimJSON `json:"claim,omitempty"`
+	Name        string         `json:"name"`
+	Unreachable string         `json:"away,omitempty"`     // why the master could not be read
+	Released    bool           `json:"released,omitempty"` // the run has released its claim
+	Claim       *lockClaimJSON `json:"claim,omitempty"`
 }
 
 // claimJSON converts a claim. It returns nil if there is none.
@@ -61,8 +61,8 @@ func (v View) Lock(s provision.LockState, f Format) error {
 		for _, name := range names {
 			out.Masters = append(out.Masters, lockMasterJSON{Name: name, Released: s.Masters[name].Released, Claim: claimJSON(s.Masters[name])})
 		}
-		for _, name := range slices.Sorted(maps.Keys(s.Away)) {
-			out.Masters = append(out.Masters, lockMasterJSON{Name: name, Away: s.Away[name].Error()})
+		for _, name := range slices.Sorted(maps.Keys(s.Unreachable)) {
+			out.Masters = append(out.Masters, lockMasterJSON{Name: name, Unreachable: s.Unreachable[name].Error()})
 		}
 		return v.json(out)
 	}

@@ -86,7 +86,7 @@ func TestLock(t *testing.T) {
 func TestLockJSON(t *testing.T) {
 	held := entry(7, 80*time.Second)
 	s := stateOf(true, held, map[string]provision.LockEntry{"m2": held, "m1": {}})
-	s.Away = map[string]error{"m3": errors.New("no route")}
+	s.Unreachable = map[string]error{"m3": errors.New("no route")}
 	var out bytes.Buffer
 	if err := (view.View{Out: &out}).Lock(s, view.JSON); err != nil {
 		t.Fatal(err)

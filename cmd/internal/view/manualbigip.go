@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -34,13 +35,13 @@ func byHand(all []plan.ByHand) string {
 func lacking(one plan.ByHand) string {
 	hosts := len(one.Up) + len(one.Missing)
 	if len(one.Up) == 0 {
-		return fmt.Sprintf("none of %s has a session with it", count(hosts, "host"))
+		return fmt.Sprintf("none of %s has a session with it", listing.Count(hosts, "host"))
 	}
 	verb := "have"
 	if len(one.Missing) == 1 {
 		verb = "has"
 	}
-	return fmt.Sprintf("%d of %s %s no session with it: %s", len(one.Missing), count(hosts, "host"), verb, listed(one.Missing))
+	return fmt.Sprintf("%d of %s %s no session with it: %s", len(one.Missing), listing.Count(hosts, "host"), verb, listed(one.Missing))
 }
 
 // enter returns the instructions that precede the commands. If no host has a session, the commands are the complete
@@ -70,5 +71,5 @@ func byHandAtTheEnd(all []plan.ByHand) string {
 // unverified returns the message for a BIG-IP with which all hosts report a BGP session. drover does not log in
 // to a manually configured BIG-IP, so it cannot verify that side.
 func unverified(one plan.ByHand) string {
-	return fmt.Sprintf("%s is managed by hand: its sessions with %s are up as those see them; its own side is unverified.", one.BigIP, count(len(one.Up), "host"))
+	return fmt.Sprintf("%s is managed by hand: its sessions with %s are up as those see them; its own side is unverified.", one.BigIP, listing.Count(len(one.Up), "host"))
 }

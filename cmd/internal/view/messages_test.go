@@ -128,7 +128,7 @@ Run it again: it goes on from here.
 
 // What must not be done now is told with why, and the hosts that were left out.
 func TestTheEndTellsWhatWasLeft(t *testing.T) {
-	r := report.Report{Took: 90 * time.Second, Away: []string{"m3"}}
+	r := report.Report{Took: 90 * time.Second, Unreachable: []string{"m3"}}
 	add := func(host, name string, kind report.Kind, err error) {
 		r.Outcomes = append(r.Outcomes, report.Outcome{Kind: kind, Err: err, Change: plan.Change{Item: plan.Item{ID: plan.NewID(host, "unit", name)}}})
 	}
@@ -151,7 +151,7 @@ func TestTheEndTellsWhatWasLeft(t *testing.T) {
 	if d := cmp.Diff(want, show()); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
-	r.Away = append(r.Away, "n1")
+	r.Unreachable = append(r.Unreachable, "n1")
 	if got := show(); !strings.Contains(got, "left out: m3, n1 could not be reached, and what they lack is not known. Run it again when they are back.") {
 		t.Error(got)
 	}

@@ -148,7 +148,7 @@ func lines(changes []plan.Change, hosts map[string]bool, hideDigests bool) []str
 		}
 	}
 	if unseen > 0 {
-		out = append(out, fmt.Sprintf("  %s %s: cannot be seen now, and may be as wanted", marks[plan.Look], count(unseen, "resource")))
+		out = append(out, fmt.Sprintf("  %s %s: cannot be seen now, and may be as wanted", marks[plan.Look], listing.Count(unseen, "resource")))
 	}
 	return out
 }

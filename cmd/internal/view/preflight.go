@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/readiness"
 )
 
@@ -16,13 +17,13 @@ type factsJSON struct {
 	SchemaVersion int               `json:"schema_version"`
 	Cluster       string            `json:"cluster"`
 	Hosts         []readiness.Facts `json:"hosts"`
-	Away          map[string]string `json:"away"` // unreachable hosts, with the reason
+	Unreachable   map[string]string `json:"away"` // unreachable hosts, with the reason
 }
 
 // Facts shows the system information gathered from the hosts. The text format is only a summary.
 func (v View) Facts(s readiness.Survey, f Format) error {
 	if f == JSON {
-		return v.json(factsJSON{1, s.Cluster.Name, s.Facts, reasons(s.Away)})
+		return v.json(factsJSON{1, s.Cluster.Name, s.Facts, reasons(s.Unreachable)})
 	}
 	rows := []string{"HOST\tSYSTEM\tKERNEL\tCPUS\tMEMORY\tDISK FREE\tCLOCK\tLOGIN\tDROVER"}
 	for _, h := range s.Facts {
@@ -33,7 +34,7 @@ func (v View) Facts(s readiness.Survey, f Format) error {
 		rows = append(rows, fmt.Sprintf("%s\t%s %s\t%s %s\t%d\t%s\t%s\t%s\t%s\t%s", h.Host, h.OS.ID, h.OS.Version, h.Kernel, h.Arch,
 			h.CPUs, gibibytes(h.Memory), leastFree(h), offset(h.Clock.Offset, h.Clock.Error), login, membership(h)))
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.Away)) {
+	for _, name := range slices.Sorted(maps.Keys(s.Unreachable)) {
 		rows = append(rows, name+"\tUNREACHABLE")
 	}
 	var b strings.Builder
@@ -88,7 +89,7 @@ type preflightJSON struct {
 	SchemaVersion int               `json:"schema_version"`
 	Cluster       string            `json:"cluster"`
 	Hosts         []string          `json:"hosts"` // hosts that were checked
-	Away          map[string]string `json:"away"`
+	Unreachable   map[string]string `json:"away"`
 	Findings      []finding         `json:"findings"` // problems of the hosts
 	Capacity      []capacityJSON    `json:"capacity"` // capacity checks that new hosts do not pass
 }
@@ -97,7 +98,7 @@ type preflightJSON struct {
 func (v View) Preflight(s readiness.Survey, found diag.Problems, f Format) error {
 	if f == JSON {
 		doc := preflightJSON{
-			SchemaVersion: 1, Cluster: s.Cluster.Name, Hosts: []string{}, Away: reasons(s.Away),
+			SchemaVersion: 1, Cluster: s.Cluster.Name, Hosts: []string{}, Unreachable: reasons(s.Unreachable),
 			Findings: findingsJSON(found), Capacity: capacityChecksJSON(s.Capacity),
 		}
 		for _, h := range s.Facts {
@@ -121,10 +122,10 @@ func verdictOf(s readiness.Survey, found diag.Problems) string {
 	for _, p := range found {
 		outcomes[outcome(p)]++
 	}
-	text := fmt.Sprintf("cluster %s: %s: %d FAIL, %d WARN, %d waived", s.Cluster.Name, count(len(s.Facts), "host"),
+	text := fmt.Sprintf("cluster %s: %s: %d FAIL, %d WARN, %d waived", s.Cluster.Name, listing.Count(len(s.Facts), "host"),
 		outcomes["FAIL"], outcomes["WARN"], outcomes["waived"])
-	if len(s.Away) > 0 {
-		text += fmt.Sprintf("; %s could not be asked: %s", count(len(s.Away), "host"), listed(slices.Sorted(maps.Keys(s.Away))))
+	if len(s.Unreachable) > 0 {
+		text += fmt.Sprintf("; %s could not be asked: %s", listing.Count(len(s.Unreachable), "host"), listed(slices.Sorted(maps.Keys(s.Unreachable))))
 	} else if !found.HasErrors() {
 		text += "; nothing stands in the way"
 	}

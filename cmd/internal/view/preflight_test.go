@@ -16,7 +16,7 @@ import (
 // What is found is told once, however many hosts have it; what is waived is told
 // with its reason.
 func TestPreflightText(t *testing.T) {
-	s := readiness.Survey{Cluster: &inventory.Cluster{Name: "one"}, Away: map[string]error{"n300": errors.New("no route")}}
+	s := readiness.Survey{Cluster: &inventory.Cluster{Name: "one"}, Unreachable: map[string]error{"n300": errors.New("no route")}}
 	at := diag.Range{File: "a.hcl", Start: diag.Pos{Line: 3, Column: 5}}
 	port := diag.Problem{Code: "port-taken", Host: "m1", Measured: "nginx", Wanted: "free", Summary: "port 6443 is taken", Fix: "stop it", At: &at}
 	found := diag.Problems{port}
@@ -67,7 +67,7 @@ func TestPreflightTellsOfCapacity(t *testing.T) {
 }
 
 func TestFactsText(t *testing.T) {
-	s := readiness.Survey{Cluster: &inventory.Cluster{Name: "one"}, Away: map[string]error{"n2": errors.New("no route")}}
+	s := readiness.Survey{Cluster: &inventory.Cluster{Name: "one"}, Unreachable: map[string]error{"n2": errors.New("no route")}}
 	m := readiness.Facts{Host: "m1", Kernel: "6.1.0", Arch: "x86_64", CPUs: 4, Memory: 8 << 30}
 	m.Login, m.Sudo = "ops", true
 	m.OS.ID, m.OS.Version, m.Clock.Offset, m.Clock.Error = "debian", "12", -1500*time.Millisecond, 20*time.Millisecond

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // PuppetImport is the result of `drover inventory import puppetdb`, which writes the hosts that PuppetDB knows to
@@ -78,7 +79,7 @@ func importLine(c provision.ImportChange) string {
 
 // verdict returns the summary line. counts has the number of changed rows by action.
 func (i PuppetImport) verdict(counts map[string]int) string {
-	rows := count(len(i.Found.Rows), "host")
+	rows := listing.Count(len(i.Found.Rows), "host")
 	switch {
 	case !i.Changed:
 		return fmt.Sprintf("%s: %s; nothing to change", i.File, rows)

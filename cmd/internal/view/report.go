@@ -18,8 +18,8 @@ func (v View) Report(r report.Report) error {
 		count[o.Kind]++
 	}
 	took := r.Took.Round(100 * time.Millisecond)
-	// Notes on unreachable hosts (Away) and on manually configured BIG-IPs (ByHand) follow the result.
-	end := leftOut(r.Away) + byHandAtTheEnd(r.ByHand)
+	// Notes on unreachable hosts and on manually configured BIG-IPs (ByHand) follow the result.
+	end := leftOut(r.Unreachable) + byHandAtTheEnd(r.ByHand)
 	failed := count[report.Failed] + count[report.Cut]
 	switch {
 	case r.Stopped != nil && len(r.Outcomes) == 0:

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -41,7 +42,7 @@ func (v View) Reset(p plan.Plan) error {
 			// The cluster's BGP configuration on a BIG-IP.
 			text := "bare: it has no neighbors of this cluster"
 			if lines := len(strings.Split(c.Before["to remove"], "\n")); c.Action != plan.NoOp {
-				text = count(lines, "line") + " of BGP configuration"
+				text = listing.Count(lines, "line") + " of BGP configuration"
 			}
 			others = append(others, "  "+name+"\t"+text)
 		case "etcd-member":
@@ -75,7 +76,7 @@ func traceWords(found plan.State, hasNode bool) string {
 	var words []string
 	for _, t := range traces {
 		if n, err := strconv.Atoi(found[t.kind]); err == nil {
-			words = append(words, count(n, t.noun))
+			words = append(words, listing.Count(n, t.noun))
 		}
 	}
 	return strings.Join(words, ", ")

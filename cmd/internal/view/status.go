@@ -24,7 +24,7 @@ func (v View) Status(s status.Status, f Format) error {
 	if len(s.Problems) == 0 {
 		fmt.Fprintf(&b, "cluster %s: all is well\n", s.Cluster)
 	} else {
-		fmt.Fprintf(&b, "cluster %s: %s\n", s.Cluster, count(len(s.Problems), "problem"))
+		fmt.Fprintf(&b, "cluster %s: %s\n", s.Cluster, listing.Count(len(s.Problems), "problem"))
 	}
 	if s.Standing != "new" { // "new" means that no cluster exists on the hosts yet
 		hosts(&b, s)
@@ -60,7 +60,7 @@ func hosts(b *strings.Builder, s status.Status) {
 		table(b, rows)
 	}
 	if left > 0 {
-		fmt.Fprintf(b, "\n%d of %s well\n", left, count(len(s.Hosts), "host"))
+		fmt.Fprintf(b, "\n%d of %s well\n", left, listing.Count(len(s.Hosts), "host"))
 	}
 }
 
@@ -83,7 +83,7 @@ func hostRow(s status.Status, i int) (row string, well bool) {
 	if h.Node.Cordoned {
 		node += ", cordoned"
 	}
-	if h.Away != "" { // Away is why the host is unreachable
+	if h.Unreachable != "" {
 		return fmt.Sprintf("%s\t%s\tUNREACHABLE\t-\t-", role, node), false
 	}
 	up, units := 0, 0

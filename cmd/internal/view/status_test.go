@@ -78,7 +78,7 @@ func hurt(s status.Status) status.Status {
 	s.Hosts[last].Node = status.NodeStatus{Why: "is not Ready: Kubelet stopped posting node status.", Cordoned: true}
 	s.Hosts[last].Certificates[0].DaysLeft = 12
 	s.Hosts[other] = status.HostStatus{
-		Name: s.Hosts[other].Name, Role: inventory.RoleNode, Away: "unreachable while connecting: i/o timeout",
+		Name: s.Hosts[other].Name, Role: inventory.RoleNode, Unreachable: "unreachable while connecting: i/o timeout",
 		Node: status.NodeStatus{Ready: true}, Components: []status.Component{}, Certificates: []status.Expiry{},
 	}
 	f5 := &s.BGP.BigIPs[0]

@@ -23,7 +23,7 @@ func TestAway(t *testing.T) {
 		}
 		away["kube-node-7"] = &host.AuthError{Host: "kube-node-7", Err: errors.New("its key has changed")}
 		var errs bytes.Buffer
-		(view.View{Err: &errs}).Away("is left out", away)
+		(view.View{Err: &errs}).Unreachable("is left out", away)
 		return errs.String()
 	}
 	if few := told(9); strings.Count(few, "warning: ") != 10 || strings.Count(few, " is left out: ") != 10 {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/readiness"
 )
 
@@ -60,7 +61,7 @@ func (v View) Validation(found Validation, f Format) error {
 func verdict(found Validation) string {
 	c := found.Cluster
 	return fmt.Sprintf("cluster %s: %s, %s, %s; the inventory is valid; capacity: %s",
-		c.Name, count(len(c.KubeMasters), "master"), count(len(c.KubeNodes), "node"), count(len(c.BigIPs), "BIG-IP"), capacityCounts(found.Capacity))
+		c.Name, listing.Count(len(c.KubeMasters), "master"), listing.Count(len(c.KubeNodes), "node"), listing.Count(len(c.BigIPs), "BIG-IP"), capacityCounts(found.Capacity))
 }
 
 func validationDocument(found Validation) validationJSON {
@@ -74,12 +75,4 @@ func validationDocument(found Validation) validationJSON {
 	doc.Cluster, doc.Worst = found.Cluster.Name, readiness.CapacityWorst(found.Capacity)
 	doc.Capacity = capacityChecksJSON(found.Capacity)
 	return doc
-}
-
-// count formats a number with its noun: "1 host", "2 hosts".
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -47,7 +47,7 @@ func Verify(want Peering, sessions []Session, routes []Route) []Finding {
 	v.sessions(sessions)
 	v.blocks()
 	v.services()
-	v.strays()
+	v.orphanedRoutes()
 	return append(v.found, Crowded(want, sessions)...)
 }
 
@@ -142,9 +142,9 @@ func (v *verifier) announcers(r Route) []netip.Addr {
 	return good
 }
 
-// strays reports routes within the cluster's networks that belong to no host: of removed hosts, or
+// orphanedRoutes reports routes within the cluster's networks that belong to no host: of removed hosts, or
 // of single pods. Single service addresses are expected with externalTrafficPolicy: Local.
-func (v *verifier) strays() {
+func (v *verifier) orphanedRoutes() {
 	known := map[netip.Prefix]bool{v.want.ServiceCIDR: true}
 	for _, n := range v.want.Neighbors {
 		for _, b := range n.Blocks {

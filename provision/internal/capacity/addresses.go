@@ -6,6 +6,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // This file has the capacity checks for address ranges and cluster size, which need only the inventory. In each,
@@ -50,7 +51,7 @@ func podBlocks(c *inventory.Cluster) []Check {
 	need, have := allBlocks(c), int64(1)<<(c.Calico.BlockSize-c.PodCIDR.Bits())
 	return []Check{Check{
 		ID: "pod-blocks", At: c.Where.At("pod_cidr").Ptr(), weight: float64(need - have),
-		Measured:  fmt.Sprintf("%d blocks of /%d for %s", need, c.Calico.BlockSize, count(len(c.Hosts()), "host")),
+		Measured:  fmt.Sprintf("%d blocks of /%d for %s", need, c.Calico.BlockSize, listing.Count(len(c.Hosts()), "host")),
 		Threshold: fmt.Sprintf("%d blocks in %s, warning above %d", have, c.PodCIDR, fourFifths(have)),
 	}.judged(grade(need, fourFifths(have), have), "use a larger pod_cidr, or fewer pods a host, as kubelet { max_pods = 64 }; "+
 		"neither pod_cidr nor block_size can be changed later")}
@@ -80,7 +81,7 @@ func podsPerHost(c *inventory.Cluster) []Check {
 		Check{
 			ID: "pod-addresses-per-host", At: at, weight: float64(over),
 			Measured:  fmt.Sprintf("max_pods %d on %s", pods, most.Name),
-			Threshold: fmt.Sprintf("%d addresses in %s", addresses, count(blocks, "block")),
+			Threshold: fmt.Sprintf("%d addresses in %s", addresses, listing.Count(blocks, "block")),
 		}.judged(grade(pods, addresses, addresses), "lower kubelet { max_pods = … }, raise calico { max_blocks_per_host = … }, "+
 			"or choose a smaller block_size there before the cluster is made"),
 		Check{
@@ -97,11 +98,11 @@ func clusterSize(c *inventory.Cluster) []Check {
 	return []Check{
 		Check{
 			ID: "cluster-hosts", At: c.Where.Block.Ptr(),
-			Measured: count(int(hosts), "host"), Threshold: "5000",
+			Measured: listing.Count(int(hosts), "host"), Threshold: "5000",
 		}.judged(grade(hosts, 5000, hosts), "make several clusters"),
 		Check{
 			ID: "cluster-pods", At: capacityAt(c),
-			Measured: count(int(pods), "declared pod"), Threshold: "150000",
+			Measured: listing.Count(int(pods), "declared pod"), Threshold: "150000",
 		}.judged(grade(pods, 150_000, pods), "make several clusters"),
 	}
 }

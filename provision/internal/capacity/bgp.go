@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // This file has the capacity checks for BGP, which need only the inventory. In each, grade(n, warn, fail) gives the
@@ -27,7 +28,7 @@ func meshSize(c *inventory.Cluster) []Check {
 	warn, fail := limits(c, "mesh-size", meshWarn, meshFail)
 	return []Check{Check{
 		ID: "mesh-size", At: c.Calico.Where.At("topology").Ptr(), weight: float64(n),
-		Measured:  fmt.Sprintf("%s, %d sessions", count(n, "host"), n*(n-1)/2),
+		Measured:  fmt.Sprintf("%s, %d sessions", listing.Count(n, "host"), n*(n-1)/2),
 		Threshold: fmt.Sprintf("%s hosts, warning from %s", figure(fail), figure(warn)),
 	}.judged(grade(float64(n), warn-1, fail), `plan for calico { topology = "route_reflectors" }; drover never switches by itself`)}
 }
@@ -58,7 +59,7 @@ func routeReflectors(c *inventory.Cluster, down []string) []Check {
 	}
 	check := Check{
 		ID: "route-reflectors", At: c.Calico.Where.At("route_reflectors").Ptr(),
-		Measured:  fmt.Sprintf("%s in %s", count(len(c.Calico.RouteReflectors), "route reflector"), count(len(domains), "failure domain")),
+		Measured:  fmt.Sprintf("%s in %s", listing.Count(len(c.Calico.RouteReflectors), "route reflector"), listing.Count(len(domains), "failure domain")),
 		Threshold: "2 in 2 failure domains",
 	}
 	if len(down) > 0 && left == 0 {
@@ -94,7 +95,7 @@ func bigipLimit(check Check, n, limit int64, noun, fix string) []Check {
 	if limit == 0 {
 		return nil
 	}
-	check.weight, check.Measured = float64(n-limit), count(int(n), noun)
+	check.weight, check.Measured = float64(n-limit), listing.Count(int(n), noun)
 	check.Threshold = fmt.Sprintf("%d, warning above %d", limit, fourFifths(limit))
 	return []Check{check.judged(grade(n, fourFifths(limit), limit), fix)}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/provision/internal/placement"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // The names used in messages for the two sets of pods whose scheduling is simulated.
@@ -77,7 +78,7 @@ func headroom(in Inputs, all Fits) []Check {
 			check.weight = max(0, float64(declared-left), all.Declared.unplaced(r)) + all.Running.unplaced(r)
 		}
 		if status == Fail && unseen > 0 { // the unknown hosts may have the missing room
-			check.Threshold += fmt.Sprintf(" (%s not checked)", count(unseen, "host"))
+			check.Threshold += fmt.Sprintf(" (%s not checked)", listing.Count(unseen, "host"))
 			status = Warn
 		}
 		return check.judged(status, "add nodes in other failure domains, enlarge the existing ones, or declare smaller workloads")
@@ -107,7 +108,7 @@ func headroomPods(in Inputs, all Fits) []Check {
 		status = Fail
 	}
 	if status == Fail && fit.unseen > 0 {
-		check.Threshold += fmt.Sprintf(" (%s not checked)", count(fit.unseen, "host"))
+		check.Threshold += fmt.Sprintf(" (%s not checked)", listing.Count(fit.unseen, "host"))
 		status = Warn
 	}
 	return []Check{check.judged(status, "add nodes in other failure domains, or raise kubelet { max_pods = … }")}

@@ -82,8 +82,8 @@ func (a Amount) holds(b Amount) bool { return a.CPU >= b.CPU && a.Memory >= b.Me
 type Inputs struct {
 	Cluster *inventory.Cluster
 	Hosts   map[string]HostFacts // by name; those that were not asked are missing
-	// Away are the unreachable hosts.
-	Away []string
+	// Unreachable names the hosts whose facts could not be gathered.
+	Unreachable []string
 	// Lost are the failure domains, such as racks, that a what-if report assumes to be down.
 	Lost []string
 	// Running is the sum of the requests of all pods, without DaemonSets. It is nil if there is no cluster

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // masterCount checks the number of masters: etcd needs a majority of its members.
@@ -26,7 +27,7 @@ func masterCount(c *inventory.Cluster) []Check {
 	}
 	return []Check{Check{
 		ID: "master-count", At: c.Where.At("masters").Ptr(),
-		Measured:  fmt.Sprintf("%s, %d may fail", count(n, "master"), (n-1)/2),
+		Measured:  fmt.Sprintf("%s, %d may fail", listing.Count(n, "master"), (n-1)/2),
 		Threshold: "3, 5 or 7",
 	}.judged(status, fix)}
 }
@@ -68,7 +69,7 @@ func quorumDomain(c *inventory.Cluster, down []string) []Check {
 		ID: "quorum-domain", At: c.Where.At("masters").Ptr(), weight: float64(lost - limit),
 		Measured:  fmt.Sprintf("%d of %d masters in %s", lost, n, list(worst, "failure domain")),
 		Threshold: fmt.Sprintf("%d", limit),
-		Formula:   fmt.Sprintf("masters in the largest %s ≤ ⌊(masters − 1) / 2⌋", count(lose, "failure domain")),
+		Formula:   fmt.Sprintf("masters in the largest %s ≤ ⌊(masters − 1) / 2⌋", listing.Count(lose, "failure domain")),
 	}
 	for _, h := range c.KubeMasters {
 		if len(worst) > 0 && h.FailureDomain == worst[0] {
@@ -119,17 +120,9 @@ func failureDomains(c *inventory.Cluster) []Check {
 		}
 		without++
 	}
-	check.Measured = fmt.Sprintf("%d of %s without a failure domain", without, count(len(c.KubeNodes), "node"))
+	check.Measured = fmt.Sprintf("%d of %s without a failure domain", without, listing.Count(len(c.KubeNodes), "node"))
 	return []Check{check.judged(grade(int64(without), 0, int64(len(c.KubeNodes))),
 		"give every kube_node its failure_domain, or write capacity { tolerate = 0 }")}
-}
-
-// count formats a number with its noun.
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // list formats names with their noun, such as "failure domains a, b", or says that none is known.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // This file has the capacity checks of machine sizes. Each passes perHost a function that returns the verdict for
@@ -63,7 +64,7 @@ func masterSize(c *inventory.Cluster) (step, string) {
 			break
 		}
 	}
-	return last, fmt.Sprintf("profile %s at %s: %s", name, count(nodes, "node"), p.source)
+	return last, fmt.Sprintf("profile %s at %s: %s", name, listing.Count(nodes, "node"), p.source)
 }
 
 // masterCPU warns about masters with fewer cores than the profile recommends, and fails below kubeadm's minimum.
@@ -73,7 +74,7 @@ func masterCPU(in Inputs) []Check {
 	return in.perHost("master-cpu", in.Cluster.KubeMasters, func(_ inventory.Host, f HostFacts) (verdict, bool) {
 		return verdict{
 			status:   least(float64(f.CPUs), warn, fail),
-			measured: count(f.CPUs, "core"), threshold: fmt.Sprintf("%s cores (%s), FAIL below %s", figure(warn), source, figure(fail)),
+			measured: listing.Count(f.CPUs, "core"), threshold: fmt.Sprintf("%s cores (%s), FAIL below %s", figure(warn), source, figure(fail)),
 			fix:  "give the master more cores, or choose another profile: capacity { profile = … }",
 			near: float64(f.CPUs),
 		}, f.CPUs > 0
@@ -102,7 +103,7 @@ func nodePods(in Inputs) []Check {
 		pods, most := int64(h.Kubelet.MaxPods), min(110, 10*int64(f.CPUs))
 		return verdict{
 			status:   grade(pods, most, pods),
-			measured: fmt.Sprintf("max_pods %d with %s", pods, count(f.CPUs, "core")), threshold: fmt.Sprintf("%d pods", most),
+			measured: fmt.Sprintf("max_pods %d with %s", pods, listing.Count(f.CPUs, "core")), threshold: fmt.Sprintf("%d pods", most),
 			fix:  fmt.Sprintf("write kubelet { max_pods = %d } in the host's block, or give it more cores", most),
 			near: float64(most - pods), at: h.Kubelet.Where.At("max_pods").Ptr(),
 		}, f.CPUs > 0 && h.Kubelet.Where.Written("max_pods")

@@ -7,6 +7,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/allocatable"
 	"github.com/droverctl/drover/provision/internal/placement"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // evictMemory is the kubelet's default hard eviction threshold for memory.
@@ -92,8 +93,8 @@ func workloadFits(in Inputs, all Fits) []Check {
 		}
 		check := Check{
 			ID: "workload-fits", Subject: w.Name, At: w.Where.Block.Ptr(),
-			Measured:  fmt.Sprintf("one pod asks for %s; %d of %s can take it; the most that is left on one is %s", asks, fits, count(len(hosts), "host"), most),
-			Threshold: fmt.Sprintf("1 host, warning unless more than %s have one", count(in.Cluster.Capacity.Tolerate, "failure domain")),
+			Measured:  fmt.Sprintf("one pod asks for %s; %d of %s can take it; the most that is left on one is %s", asks, fits, listing.Count(len(hosts), "host"), most),
+			Threshold: fmt.Sprintf("1 host, warning unless more than %s have one", listing.Count(in.Cluster.Capacity.Tolerate, "failure domain")),
 		}
 		status, found := Pass, all.Declared.outcome(w.Name)
 		if found.Short == placement.ShortPods { // workload-pods checks max_pods
@@ -105,7 +106,7 @@ func workloadFits(in Inputs, all Fits) []Check {
 		}
 		switch {
 		case (fits == 0 || found.Missing > 0) && unseen > 0: // the pods may still fit on an unchecked host
-			check.Measured += fmt.Sprintf(" (%s not checked)", count(unseen, "host"))
+			check.Measured += fmt.Sprintf(" (%s not checked)", listing.Count(unseen, "host"))
 			status = Warn
 		case fits == 0 || found.Missing > 0:
 			status = Fail

@@ -34,14 +34,14 @@ func Tier1Of(in Inputs, fits Fits) []Check {
 	)
 }
 
-// factsMissing warns about unreachable hosts (in.Away), so that unchecked hosts do not count as passed.
+// factsMissing warns about unreachable hosts, so that unchecked hosts do not count as passed.
 func factsMissing(in Inputs) []Check {
-	if len(in.Away) == 0 {
+	if len(in.Unreachable) == 0 {
 		return nil
 	}
 	return []Check{Check{
 		ID: "facts-missing", At: in.Cluster.Where.Block.Ptr(),
-		Measured:  fmt.Sprintf("%s could not be asked: %s", count(len(in.Away), "host"), some(in.Away)),
+		Measured:  fmt.Sprintf("%s could not be asked: %s", listing.Count(len(in.Unreachable), "host"), some(in.Unreachable)),
 		Threshold: "0",
 	}.judged(Warn, "make them reachable; until then nothing is known of what they can hold")}
 }

@@ -134,7 +134,7 @@ func tier1Rows() []row1 {
 		}
 	}
 	away := func(name string) change {
-		return func(in *Inputs) { delete(in.Hosts, name); in.Away = append(in.Away, name) }
+		return func(in *Inputs) { delete(in.Hosts, name); in.Unreachable = append(in.Unreachable, name) }
 	}
 	three := func(nodes int, changes ...change) Inputs { return roomy(abc(), nodes, changes...) }
 	return []row1{

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // WhatIf holds hypothetical changes, from the flags of `drover capacity`, that are applied to a copy of the
@@ -141,14 +142,14 @@ func (w WhatIf) load(c *inventory.Cluster) {
 	}
 }
 
-// remove deletes the hosts in w.Remove from the cluster and from the list of unreachable hosts (Away).
+// remove deletes the hosts in w.Remove from the cluster and from the list of unreachable hosts.
 func (w WhatIf) remove(in *Inputs) {
 	gone := func(name string) bool { return slices.Contains(w.Remove, name) }
 	c := in.Cluster.Without(func(h inventory.Host) bool { return gone(h.Name) })
 	in.Cluster = c
 	c.Masters = slices.DeleteFunc(slices.Clone(c.Masters), gone)
 	c.Calico.RouteReflectors = slices.DeleteFunc(slices.Clone(c.Calico.RouteReflectors), gone)
-	in.Away = slices.DeleteFunc(slices.Clone(in.Away), gone)
+	in.Unreachable = slices.DeleteFunc(slices.Clone(in.Unreachable), gone)
 }
 
 // added returns the new nodes: copies of the host Like, each in the failure domain that has the fewest
@@ -212,7 +213,7 @@ func (w WhatIf) Supposed(c *inventory.Cluster) []string {
 		out = append(out, fmt.Sprintf("%g times the pods that are declared, and that run", w.Grow))
 	}
 	for _, l := range w.Workloads {
-		out = append(out, fmt.Sprintf("workload %s declared: %s of %s", l.Name, count(l.Replicas, "pod"), Amount{l.CPU, l.Memory}))
+		out = append(out, fmt.Sprintf("workload %s declared: %s of %s", l.Name, listing.Count(l.Replicas, "pod"), Amount{l.CPU, l.Memory}))
 	}
 	if len(w.Remove) > 0 {
 		out = append(out, strings.Join(w.Remove, ", ")+" removed")
@@ -226,7 +227,7 @@ func (w WhatIf) Supposed(c *inventory.Cluster) []string {
 		if delete(in, ""); len(in) > 0 {
 			where = ", in " + list(slices.Sorted(maps.Keys(in)), "failure domain")
 		}
-		out = append(out, fmt.Sprintf("%s like %s added%s", count(len(added), "node"), w.Like, where))
+		out = append(out, fmt.Sprintf("%s like %s added%s", listing.Count(len(added), "node"), w.Like, where))
 	}
 	if len(w.Lose) > 0 {
 		down := 0
@@ -235,7 +236,7 @@ func (w WhatIf) Supposed(c *inventory.Cluster) []string {
 				down++
 			}
 		}
-		out = append(out, fmt.Sprintf("%s lost: %s down", list(w.Lose, "failure domain"), count(down, "host")))
+		out = append(out, fmt.Sprintf("%s lost: %s down", list(w.Lose, "failure domain"), listing.Count(down, "host")))
 	}
 	return out
 }

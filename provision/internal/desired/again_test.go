@@ -36,7 +36,7 @@ func run(t *testing.T, c *inventory.Cluster, now time.Time) ([]resource.Resource
 	}
 	rs, err := Build(Inputs{
 		Cluster: c, Lock: lock, Bundle: bundle, CalicoManifest: manifest(t), NewCluster: func() bool { return true },
-		Now: func() time.Time { return now }, Away: func(string) bool { return false },
+		Now: func() time.Time { return now }, Unreachable: func(string) bool { return false },
 	})
 	if err != nil {
 		t.Fatal(err)

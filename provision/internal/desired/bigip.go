@@ -21,7 +21,7 @@ import (
 
 // bigIPs adds the steps that configure BGP on each BIG-IP that drover manages by SSH, and that wait for its
 // sessions. For BIG-IPs that are managed manually, it only waits for the sessions: see manualBigIP. Unreachable
-// BIG-IPs (b.Away) are skipped.
+// BIG-IPs are skipped.
 func (b *builder) bigIPs() {
 	// A node announces pod routes only after a first pod has run there. So the check of the sessions waits for a
 	// test pod on each node, and also for the steps that remove hosts (b.Gone).
@@ -33,7 +33,7 @@ func (b *builder) bigIPs() {
 		if f5.Manage == inventory.ManageManual {
 			b.manualBigIP(f5)
 		}
-		if f5.Manage != inventory.ManageSSH || b.Away(f5.Name) {
+		if f5.Manage != inventory.ManageSSH || b.Unreachable(f5.Name) {
 			continue
 		}
 		neighbors := b.add(b.neighbors(f5))
@@ -46,7 +46,7 @@ func (b *builder) bigIPs() {
 func Peerings(in Inputs) []resource.Resource {
 	b := newBuilder(in)
 	for _, f5 := range in.Cluster.BigIPs {
-		if f5.Manage == inventory.ManageSSH && !in.Away(f5.Name) {
+		if f5.Manage == inventory.ManageSSH && !in.Unreachable(f5.Name) {
 			neighbors := b.add(b.neighbors(f5))
 			b.add(b.sessions(f5, append([]plan.ID{neighbors.ID}, in.Gone...)))
 		}
@@ -209,7 +209,7 @@ func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 		}
 		peering := b.Kept.Peering(b.Cluster, f5)
 		for i, n := range peering.Neighbors {
-			peering.Neighbors[i].Blocks, peering.Neighbors[i].Unreachable = blocks.Announced(n.Name), b.Away(n.Name)
+			peering.Neighbors[i].Blocks, peering.Neighbors[i].Unreachable = blocks.Announced(n.Name), b.Unreachable(n.Name)
 		}
 		sessions, err := bgp.ParseNeighbors(snap.Texts[facts.Neighbors])
 		if err != nil {

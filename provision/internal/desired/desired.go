@@ -88,7 +88,7 @@ func (b *builder) interrupted(host string) bool { return b.Interrupted != nil &&
 
 // hosts returns those hosts that can be reached.
 func (b *builder) hosts(all []inventory.Host) []inventory.Host {
-	return slices.DeleteFunc(slices.Clone(all), func(h inventory.Host) bool { return b.Away(h.Name) })
+	return slices.DeleteFunc(slices.Clone(all), func(h inventory.Host) bool { return b.Unreachable(h.Name) })
 }
 
 // add adds a resource and returns its plan item.

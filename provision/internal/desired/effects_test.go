@@ -90,7 +90,7 @@ func TestEffects(t *testing.T) {
 	}
 	in := Inputs{
 		Bundle: bundle, CalicoManifest: manifest(t), NewCluster: func() bool { return false },
-		Now: func() time.Time { return now }, Away: func(string) bool { return false },
+		Now: func() time.Time { return now }, Unreachable: func(string) bool { return false },
 		Machine: func(string) (int, int64) { return 4, 8 << 30 },
 	}
 	before := reads(t, in, "", "")

@@ -26,9 +26,9 @@ type Inputs struct {
 	NewCluster func() bool
 	Kept       Kept // cluster members that the inventory omits, and that stay connected
 	Joins
-	// Away reports whether a host cannot be reached. Such a host has no resources of its own.
-	Away func(name string) bool
-	Now  func() time.Time
+	// Unreachable reports whether a host cannot be reached. Such a host has no resources of its own.
+	Unreachable func(name string) bool
+	Now         func() time.Time
 	// Only reports whether a host is part of this run. nil means that all hosts are.
 	Only func(name string) bool
 	Removals

@@ -141,7 +141,7 @@ func (b *builder) workloads(needs []plan.ID) {
 	keys := workloads()
 	var there, away []string
 	for _, h := range b.Cluster.Hosts() {
-		if b.Away(h.Name) {
+		if b.Unreachable(h.Name) {
 			away = append(away, h.Name)
 		} else {
 			there = append(there, h.Name)

@@ -10,8 +10,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 )
 
-// Unlisted returns the cluster members that are not in the inventory. drover leaves them in the cluster, because
-// an accidentally omitted inventory file must not remove hosts.
+// Unlisted returns the orphans: cluster members that are not in the inventory. drover leaves them in the cluster,
+// because an accidentally omitted inventory file must not remove hosts.
 func Unlisted(c *inventory.Cluster, members []cluster.Member) []cluster.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool {
 		_, named := c.Host(m.Name)

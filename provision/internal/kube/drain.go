@@ -49,7 +49,7 @@ func (c *Client) PodsOn(ctx context.Context, nodes ...string) ([]corev1.Pod, err
 	return out, nil
 }
 
-// DeletePodsOf deletes the pods of a deleted node from the API. It returns an error until none is left;
+// DeletePodsOf deletes the orphaned pods of a deleted node from the API. It returns an error until none is left;
 // call it again until it returns nil.
 func (c *Client) DeletePodsOf(ctx context.Context, node string) error {
 	pods, err := c.PodsOn(ctx, node)

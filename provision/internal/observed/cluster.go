@@ -79,9 +79,9 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	}
 }
 
-// noted returns the masters that have a membership file, which drover writes when a host joins. This list stands in for
+// recordedMasters returns the masters that have a membership file, which drover writes when a host joins. This list stands in for
 // etcd's member list if etcd is unavailable.
-func (c *collector) noted() []string {
+func (c *collector) recordedMasters() []string {
 	var names []string
 	for _, m := range c.Cluster.KubeMasters {
 		if identity.HasNote(c.Probes[m.Name]) {

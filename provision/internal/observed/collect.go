@@ -79,7 +79,7 @@ func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 	if ctx.Err() != nil { // do not report canceled probes as unreachable hosts
 		return nil, c.interrupted(ctx)
 	}
-	c.Masters = c.noted()
+	c.Masters = c.recordedMasters()
 	// Decide from the hosts whether the cluster exists (Phase) and which master has its CAs (CAHolder).
 	if c.Result, c.Err = identity.Of(s.Cluster, c.own()); c.Err == nil {
 		if c.KeysErr = c.readKeys(ctx); c.KeysErr != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/puppet"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
@@ -76,7 +75,7 @@ func (c *collector) probeAll(ctx context.Context) {
 		}
 		return c.probe(one, name, scope)
 	})
-	if again := c.doubted(); len(again) > 0 {
+	if again := c.unreachableToRetry(); len(again) > 0 {
 		c.Fleet.BeforeRetry(ctx, inventory.Names(again)...)
 		probe(again, func(string) <-chan struct{} { return c.wanted }, c.probe)
 	}
@@ -94,9 +93,8 @@ func scopeOf(resources []resource.Resource, base facts.Scope) facts.Scope {
 // isDoneWith reports whether a host's SSH connection can be closed after the probe, to save memory. That applies to
 // worker nodes of a large cluster that have already joined. The connection is reopened on demand.
 func (c *collector) isDoneWith(snap facts.Snapshot) bool {
-	_, joined := snap.Texts[membership.Path]
 	master := slices.ContainsFunc(c.Cluster.KubeMasters, func(m inventory.Host) bool { return m.Name == snap.Host })
-	return len(c.want.Hosts) > largeFleet && joined && !master
+	return len(c.want.Hosts) > largeFleet && identity.HasNote(snap) && !master
 }
 
 // probe is like Probe, but reuses generated scripts across hosts.
@@ -107,9 +105,9 @@ func (c *collector) probe(ctx context.Context, name string, scope facts.Scope) (
 	return c.prober.Probe(ctx, c.Fleet.Reader(name), scope)
 }
 
-// doubted returns the hosts that failed to answer and that the command would therefore remove as dead (Scope.Dead).
+// unreachableToRetry returns the hosts that failed to answer and that the command would therefore remove as dead (Scope.Dead).
 // They get a second attempt, because a transient failure would otherwise leave a running machine without a reset.
-func (c *collector) doubted() []inventory.Host {
+func (c *collector) unreachableToRetry() []inventory.Host {
 	return slices.DeleteFunc(slices.Clone(c.want.Hosts), func(h inventory.Host) bool {
 		return !c.want.Dead || c.Unreachable[h.Name] == nil || !slices.Contains(c.want.Leaving, h.Name)
 	})

@@ -100,9 +100,9 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	r.p.Problems = r.disruption(func([]string) diag.Problems { return r.noRoom(o.Names) })
 	steps := r.steps()
 	if o.changesAllBalancers(in.Cluster, in.Observed) {
-		// Render the load balancers of the remaining hosts. Away excludes the unreachable ones.
+		// Render the load balancers of the remaining hosts that can be reached.
 		d := r.in.Desired.Inputs
-		d.Cluster, d.Away = r.staying, func(name string) bool { return in.Unreachable[name] != nil }
+		d.Cluster, d.Unreachable = r.staying, func(name string) bool { return in.Unreachable[name] != nil }
 		lists, err := desired.Balancers(d)
 		if err != nil {
 			return r.p, err
@@ -248,7 +248,7 @@ func (r *removing) installedOn(h inventory.Host) (reset.Host, error) {
 		c.KubeNodes = append(c.KubeNodes, h)
 	}
 	rs, err := desired.Installed(desired.Inputs{
-		Cluster: c, Bundle: r.in.Desired.Bundle, Now: r.in.Desired.Now, Away: func(name string) bool { return name != h.Name },
+		Cluster: c, Bundle: r.in.Desired.Bundle, Now: r.in.Desired.Now, Unreachable: func(name string) bool { return name != h.Name },
 	})
 	return reset.Of(h.Name, rs, c), err
 }

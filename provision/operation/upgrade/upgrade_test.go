@@ -52,7 +52,7 @@ func input(t *testing.T) operation.Input {
 			Installed: func(_, _ string) (string, string) { return "0.0.1", "" },
 		},
 		Now:        time.Now,
-		NewCluster: func() bool { return false }, Away: func(name string) bool { return in.Unreachable[name] != nil },
+		NewCluster: func() bool { return false }, Unreachable: func(name string) bool { return in.Unreachable[name] != nil },
 	}
 	for _, r := range artifact.All(c) {
 		in.Desired.Lock.Files[r.Path] = "sha256:" + strings.Repeat("0", 64)
