@@ -5,6 +5,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
 // This file injects network faults into a lab: partitions (Cut, Heal) and bandwidth limits (Shape). Each method
@@ -35,8 +36,10 @@ func (l Labs) Heal(ctx context.Context, name, a, b string) error {
 	if err != nil {
 		return err
 	}
-	// The extra cut makes Heal fail for an unknown name a, even if there are no cuts.
-	for _, c := range append(cuts, network.Cut{A: a, B: b}) {
+	if a != topology.Gateway { // the extra cut makes Heal fail for an unknown name, even if there are no cuts
+		cuts = append(cuts, network.Cut{A: a, B: b})
+	}
+	for _, c := range cuts {
 		if c.A != a && c.B != a {
 			continue
 		}

@@ -36,6 +36,9 @@ func (l Labs) say(format string, args ...any) {
 // Find returns name if it is set, and otherwise the name of the only lab on this machine.
 func (l Labs) Find(name string) (string, error) {
 	if name != "" {
+		if err := topology.CheckName(name); err != nil { // `down` deletes the directory and the cgroup of this name
+			return "", err
+		}
 		return name, nil
 	}
 	names, err := l.Root.Labs()

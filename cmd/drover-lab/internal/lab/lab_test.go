@@ -39,6 +39,8 @@ func TestFind(t *testing.T) {
 		}
 	}
 	find("any", "any", "")
+	find("a/b", "", "lab name")
+	find(".", "", "lab name")
 	find("", "", "there is no lab on this machine")
 	touch(t, labs.Root.Lab("begun").LockPath())
 	find("", "begun", "")

@@ -3,6 +3,7 @@ package network
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -74,6 +75,9 @@ func (c Cut) change(ctx context.Context, lab topology.Lab, verb string) error {
 
 // elements returns the name of the nftables set for this cut, and the elements that block both directions.
 func (c Cut) elements(lab topology.Lab) (set string, elements []string, err error) {
+	if c == (Cut{topology.Gateway, Everyone}) {
+		return "", nil, errors.New("the gateway can only be cut from one party at a time: name that party")
+	}
 	// The gateway has no bridge port, so it is always handled as B.
 	if c.A == topology.Gateway {
 		c.A, c.B = c.B, c.A

@@ -50,7 +50,7 @@ func TestCutRefusesWhatIsNoParty(t *testing.T) {
 	for cut, want := range map[Cut]string{
 		{"kube-nod-1", "kube-node-1"}:  `"kube-nod-1" is no party of lab "unit": it has admin, gateway, mirror, kube-master-1, kube-node-1, f5-a, f5-a-client`,
 		{"kube-node-1", "kube-node-1"}: "cut kube-node-1 kube-node-1: a party cannot be cut from itself",
-		{topology.Gateway, Everyone}:   `"*" is no party of lab "unit": it has admin, gateway, mirror, kube-master-1, kube-node-1, f5-a, f5-a-client`,
+		{topology.Gateway, Everyone}:   "the gateway can only be cut from one party at a time: name that party",
 	} {
 		_, _, err := cut.elements(lab)
 		if err == nil || err.Error() != want {

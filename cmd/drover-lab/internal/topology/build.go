@@ -28,12 +28,20 @@ const maxName = 24
 
 var labName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
 
+// CheckName returns an error unless name can be that of a lab. A valid name is safe as an element of a path.
+func CheckName(name string) error {
+	if !labName.MatchString(name) || len(name) > maxName {
+		return fmt.Errorf("lab name %q: at most %d lower-case letters, digits and inner hyphens", name, maxName)
+	}
+	return nil
+}
+
 // Build computes a lab's topology from the hosts of an inventory. All hosts are placed, in order, on one
 // network, called the fabric. Each router also gets a client machine on a separate network. The error names the
 // hosts that cannot be placed.
 func Build(name, inventory string, hosts []Host) (Lab, error) {
-	if !labName.MatchString(name) || len(name) > maxName {
-		return Lab{}, fmt.Errorf("lab name %q: at most %d lower-case letters, digits and inner hyphens", name, maxName)
+	if err := CheckName(name); err != nil {
+		return Lab{}, err
 	}
 	if err := checkHosts(hosts); err != nil {
 		return Lab{}, err
