@@ -55,8 +55,21 @@ func (b *formats) registry(name string, dst *string) {
 	}
 	b.d.report(diag.Problem{
 		Code: CodeEndpoint, At: b.where.At(name).Ptr(),
-		Summary: fmt.Sprintf("%s %q is not the host and port of a registry", name, *dst), Fix: fix,
+		Summary: b.withValue(name, *dst) + " is not the host and port of a registry", Fix: fix,
 	})
+}
+
+// userAndPassword matches the "user:password@" of an address.
+var userAndPassword = regexp.MustCompile(`:.*@`)
+
+// withValue returns an attribute's name and value for a message. A value that may contain a password is left
+// out, and so is its line of the source.
+func (b *formats) withValue(name, value string) string {
+	if !userAndPassword.MatchString(value) {
+		return fmt.Sprintf("%s %q", name, value)
+	}
+	b.d.sources.hide(rangeOf(b.attrs[name].Range))
+	return name
 }
 
 // isRegistry reports whether s is HOST or HOST:PORT.
@@ -95,7 +108,7 @@ func (b *formats) jump(name string, dst *string) {
 func (b *formats) badEndpoint(name, text, want string) {
 	b.d.report(diag.Problem{
 		Code: CodeEndpoint, At: b.where.At(name).Ptr(),
-		Summary: fmt.Sprintf("%s %q is not %s", name, text, want), Fix: "write " + b.spec.mustAttr(name).sample(),
+		Summary: b.withValue(name, text) + " is not " + want, Fix: "write " + b.spec.mustAttr(name).sample(),
 	})
 }
 

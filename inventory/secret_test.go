@@ -70,6 +70,8 @@ func TestProblemsShowNoSecret(t *testing.T) {
 		"bad escape":         bigip(`password = "hunter2\z"`),
 		"bad template":       bigip(`password = "hunter2${nope}"`),
 		"one line":           `bigip "f5" { password = "hunter2" }`,
+		"in a registry":      "artifacts {\n  registry = \"https://user:hunter2@registry\"\n}\n",
+		"in a jump host":     "ssh {\n  jump = \"user:hunter2@bastion\"\n}\n",
 		"sensitive":          bigip(`manage = sensitive("hunter2")`),
 		"env elsewhere":      bigip(`manage = env("DROVER_TEST_SECRET")`),
 		"env in a list":      bigip(`accept = ["192.0.2.0/24", env("DROVER_TEST_SECRET")]`),
