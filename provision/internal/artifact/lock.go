@@ -119,7 +119,8 @@ const maxDownloads = 4
 // is set. One that differs from the publisher's checksum file is always an error. report is called for each
 // release; published is true if that checksum file confirmed the digest.
 func (l Lock) Extend(ctx context.Context, f Fetcher, releases []Release, replace bool, report func(r Release, digest string, published bool)) (Lock, error) {
-	out := Lock{SchemaVersion: 1, Files: maps.Clone(l.Files), Images: l.Images}
+	out := Lock{SchemaVersion: 1, Files: map[string]string{}, Images: l.Images}
+	maps.Copy(out.Files, l.Files) // l.Files is nil if the lock file has "files": null
 	digests, published := make([]string, len(releases)), make([]bool, len(releases))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxDownloads)

@@ -43,6 +43,11 @@ func TestExtend(t *testing.T) {
 		t.Fatalf("%v, %q, %v", l.Files, reported, err)
 	}
 
+	have = Lock{}
+	if l, _, err := extend(false); err != nil || len(l.Files) != 2 {
+		t.Errorf("a lock without files: %v, %v", l.Files, err)
+	}
+
 	have, served["/k/v2/kubelet"] = l, "another kubelet"
 	var other *DigestError
 	if l, _, err := extend(false); !errors.As(err, &other) || l.Files[kubelet.Path] != digestOf("kubelet 2") {
