@@ -60,20 +60,24 @@ func anyPlan(t *rapid.T) Plan {
 
 // What is saved is read again as it was, down to absent and empty.
 func TestSavedAndReadAgain(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		p := anyPlan(t)
-		text, err := p.Encode()
-		if err != nil {
-			t.Fatal(err)
-		}
-		again, err := Decode(text)
-		if err != nil {
-			t.Fatalf("%v\n%s", err, text)
-		}
-		if d := cmp.Diff(p, again); d != "" {
-			t.Errorf("-saved +read:\n%s\n%s", d, text)
-		}
-	})
+	rapid.Check(t, func(t *rapid.T) { roundTrip(t, anyPlan(t)) })
+}
+
+// roundTrip encodes and decodes a plan and returns the result. The test fails if that differs from p.
+func roundTrip(t rapid.TB, p Plan) Plan {
+	t.Helper()
+	text, err := p.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	again, err := Decode(text)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	if d := cmp.Diff(p, again); d != "" {
+		t.Errorf("-saved +read:\n%s\n%s", d, text)
+	}
+	return again
 }
 
 // small is a plan that is well, as it is written.
@@ -144,17 +148,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		text, err := p.Encode()
-		if err != nil {
-			t.Fatal(err)
-		}
-		again, err := Decode(text)
-		if err != nil {
-			t.Fatalf("%v\n%s", err, text)
-		}
-		if d := cmp.Diff(p, again); d != "" {
-			t.Errorf("-read +read again:\n%s", d)
-		}
+		again := roundTrip(t, p)
 		if d, err := Drift(p, again); err != nil || len(d) > 0 {
 			t.Errorf("%v %v", d, err)
 		}

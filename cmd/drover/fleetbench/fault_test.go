@@ -353,13 +353,9 @@ func (th theatre) disturb(t *testing.T, one strike, end string, struck *atomic.I
 func TestProofOfAKilledRunGoes(t *testing.T) {
 	f := fleettest.New(t, drover, fleettest.Config{Masters: 1, Nodes: 1})
 	c := f.Command(drover, "apply", "--auto-approve")
-	running := make(chan *os.Process, 1)
-	f.InjectWrite(hosttest.Fault{Match: "DELETE /api/v1/namespaces/kube-system/pods/drover-proof-", Do: hosttest.Hang, Struck: func() { _ = (<-running).Kill() }})
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	running <- c.Process
-	_ = c.Wait() // it was killed
+	runKilled(t, c, func(kill func()) {
+		f.InjectWrite(hosttest.Fault{Match: "DELETE /api/v1/namespaces/kube-system/pods/drover-proof-", Do: hosttest.Hang, Struck: kill})
+	})
 	const left = "~ block:kube-node-1: proof: left by an interrupted run → (none)"
 	if out, _ := f.Command(drover, "plan").CombinedOutput(); !strings.Contains(string(out), left) {
 		t.Errorf("it does not say %q:\n%s", left, out)

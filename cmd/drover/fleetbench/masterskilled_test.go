@@ -2,7 +2,6 @@ package fleetbench
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -55,18 +54,7 @@ func killedAtChanges(t *testing.T, f *fleettest.Fleet, changes int, command, nex
 		t.Run(fmt.Sprintf("%s, then %s/%d", command[0], next[0], n), func(t *testing.T) {
 			f.Restore(begin)
 			c := f.Command(drover, append(command, "--auto-approve")...)
-			running, struck := make(chan *os.Process, 1), false
-			f.StrikeEtcd(n, func() {
-				struck = true
-				_ = (<-running).Kill()
-			})
-			if err := c.Start(); err != nil {
-				t.Fatal(err)
-			}
-			running <- c.Process
-			if err := c.Wait(); err == nil || !struck {
-				t.Fatalf("it was not killed: %v", err)
-			}
+			runKilled(t, c, func(kill func()) { f.StrikeEtcd(n, kill) })
 			if out, err := run(next); err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
@@ -94,15 +82,7 @@ func TestLearnerThatNeverStarted(t *testing.T) {
 	apply(t, f)
 	f.AddMasters(2)
 	c := f.Command(drover, "apply", "--auto-approve")
-	running := make(chan *os.Process, 1)
-	f.StrikeEtcd(1, func() { _ = (<-running).Kill() })
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	running <- c.Process
-	if err := c.Wait(); err == nil {
-		t.Fatal("it was not killed")
-	}
+	runKilled(t, c, func(kill func()) { f.StrikeEtcd(1, kill) })
 	killed := f.Save()
 	members(t, f, []string{" (learner)", "kube-master-1"}, "add 10.64.0.2")
 	said(t, f, 0, "reset", "kube-master-2", "--confirm=fleet")

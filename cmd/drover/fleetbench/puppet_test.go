@@ -105,13 +105,9 @@ func TestWhatAKilledRunDisabledIsEnabled(t *testing.T) {
 	f.Add(0)
 	h := f.Host("kube-node-1")
 	c := f.Command(drover, "apply", "--auto-approve")
-	running := make(chan *os.Process, 1)
-	h.Machine.Inject(hosttest.Fault{Match: "drover-puppet-release", Do: hosttest.Hang, Struck: func() { _ = (<-running).Kill() }})
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	running <- c.Process
-	_ = c.Wait() // it was killed
+	runKilled(t, c, func(kill func()) {
+		h.Machine.Inject(hosttest.Fault{Match: "drover-puppet-release", Do: hosttest.Hang, Struck: kill})
+	})
 	if why := h.AgentDisabled(); !strings.HasPrefix(why, "drover run ") || len(h.PuppetTimers()) != 1 {
 		t.Fatalf("it is disabled for %q, with the timers %v", why, h.PuppetTimers())
 	}
@@ -280,13 +276,9 @@ func TestTheFactTellsOfAKilledRun(t *testing.T) {
 	time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) // the fact tells seconds
 	h.Machine.Edit(func(s *hosttest.State) { s.Sysctls["net.ipv4.ip_forward"] = "0" })
 	c := f.Command(drover, "apply", "--auto-approve")
-	running := make(chan *os.Process, 1)
-	h.Machine.Inject(hosttest.Fault{Match: factPath + " 0644", Do: hosttest.Hang, Struck: func() { _ = (<-running).Kill() }})
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	running <- c.Process
-	_ = c.Wait() // it was killed
+	runKilled(t, c, func(kill func()) {
+		h.Machine.Inject(hosttest.Fault{Match: factPath + " 0644", Do: hosttest.Hang, Struck: kill})
+	})
 	if s := h.Machine.State(); s.Sysctls["net.ipv4.ip_forward"] != "1" || s.Files[factPath].Content != was.Content {
 		t.Fatalf("the setting is %s, the fact\n%s", s.Sysctls["net.ipv4.ip_forward"], s.Files[factPath].Content)
 	}

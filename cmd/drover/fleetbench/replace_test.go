@@ -2,7 +2,6 @@ package fleetbench
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -153,20 +152,8 @@ func TestKilledWhileANodeIsReplaced(t *testing.T) {
 			end, writes := f.End(), f.Writes()
 			for n := 1; n <= writes; n++ {
 				f.Restore(begin)
-				c := f.Command(drover, command...)
-				running, struck := make(chan *os.Process, 1), false
-				f.InjectWrite(hosttest.Fault{N: n, Do: hosttest.Cut, When: []hosttest.Moment{hosttest.Before, hosttest.After}[n%2], Struck: func() {
-					struck = true
-					_ = (<-running).Kill()
-				}})
-				if err := c.Start(); err != nil {
-					t.Fatal(err)
-				}
-				running <- c.Process
-				if err := c.Wait(); err == nil || !struck {
-					t.Fatalf("%d: it was not killed: %v", n, err)
-				}
-				f.ClearFaults()
+				t.Log("killing it at write", n)
+				killedAt(t, f, hosttest.Fault{N: n, When: []hosttest.Moment{hosttest.Before, hosttest.After}[n%2]}, command...)
 				said(t, f, 0, command...)
 				if d := cmp.Diff(strings.Split(end, "\n"), strings.Split(f.End(), "\n")); d != "" {
 					t.Errorf("killed at write %d it has another end than undisturbed:\n%s", n, d)
@@ -185,15 +172,7 @@ func TestNothingOfTheMachineBeforeIsLeft(t *testing.T) {
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 2})
 	f.Replace("kube-node-2")
 	command := []string{"node", "replace", "kube-node-2", "--auto-approve", "--lock-wait", "1m"}
-	c := f.Command(drover, command...)
-	running := make(chan *os.Process, 1)
-	f.InjectWrite(hosttest.Fault{Match: "DELETE /api/v1/nodes/kube-node-2", Do: hosttest.Cut, When: hosttest.After, Struck: func() { _ = (<-running).Kill() }})
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	running <- c.Process
-	_ = c.Wait() // it was killed
-	f.ClearFaults()
+	killedAt(t, f, hosttest.Fault{Match: "DELETE /api/v1/nodes/kube-node-2", When: hosttest.After}, command...)
 	f.Run(fleettest.Pod{Namespace: "web", Name: "web-a", Node: "kube-node-2", Set: "web"})
 	out := said(t, f, 0, command...)
 	buried, made := strings.Index(out, "cluster/former-node:kube-node-2  deleted"), strings.Index(out, "cluster/node:kube-node-2  created")

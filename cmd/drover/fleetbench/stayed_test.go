@@ -1,7 +1,6 @@
 package fleetbench
 
 import (
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -118,15 +117,7 @@ func TestCordonOfARemovalThatWasKilledIsToldOf(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 3, Nodes: 2})
 	for _, name := range []string{"kube-master-3", "kube-node-2"} {
-		c := f.Command(drover, "node", "remove", name, "--auto-approve")
-		running := make(chan *os.Process, 1)
-		f.InjectWrite(hosttest.Fault{Match: "PATCH /api/v1/nodes/" + name, Do: hosttest.Cut, When: hosttest.After, Struck: func() { _ = (<-running).Kill() }})
-		if err := c.Start(); err != nil {
-			t.Fatal(err)
-		}
-		running <- c.Process
-		_ = c.Wait() // it was killed
-		f.ClearFaults()
+		killedAt(t, f, hosttest.Fault{Match: "PATCH /api/v1/nodes/" + name, When: hosttest.After}, "node", "remove", name, "--auto-approve")
 		warned := name + " has an unfinished removal: it is cordoned. `drover node uncordon " + name + "` has it serve again"
 		says(t, said(t, f, 0, "plan"), warned)
 		said(t, f, 0, "node", "uncordon", name, "--lock-wait", "1m")

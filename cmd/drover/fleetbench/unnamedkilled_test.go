@@ -58,26 +58,6 @@ func TestKilledWhileAnUnnamedHostIsRemoved(t *testing.T) {
 	}
 }
 
-// killedAt runs a drover that is killed at a request to the API.
-func killedAt(t *testing.T, f *fleettest.Fleet, at hosttest.Fault, args ...string) {
-	t.Helper()
-	c := f.Command(drover, args...)
-	running, struck := make(chan *os.Process, 1), false
-	at.Do, at.Struck = hosttest.Cut, func() {
-		struck = true
-		_ = (<-running).Kill()
-	}
-	f.InjectWrite(at)
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	running <- c.Process
-	if err := c.Wait(); err == nil || !struck {
-		t.Fatalf("it was not killed: %v", err)
-	}
-	f.ClearFaults()
-}
-
 // ofLock is what the fleet's lock has left on a host.
 func ofLock(f *fleettest.Fleet, name string) string {
 	var left []string

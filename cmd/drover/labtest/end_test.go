@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 	"github.com/droverctl/drover/provision/fleettest"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
@@ -41,15 +39,7 @@ var transient = []string{
 func (c *cluster) end(t *testing.T) []string {
 	t.Helper()
 	var lines []string
-	var mu sync.Mutex
-	labkit.Each(c.hosts(), func(host string) {
-		out, err := c.try(t.Context(), host, endOfHost)
-		mu.Lock()
-		defer mu.Unlock()
-		if err != nil {
-			t.Error(err)
-			return
-		}
+	c.eachOutput(t, c.hosts(), endOfHost, func(host, out string) {
 		for line := range strings.Lines(out) {
 			if line = c.endLine(t, strings.TrimSpace(line)); line != "" {
 				lines = append(lines, host+" "+line)

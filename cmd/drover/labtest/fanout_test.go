@@ -60,7 +60,19 @@ func standIns(t testing.TB, net string, s *shape, size int) {
 		proxy.ServeHTTP(w, r)
 	}))
 	t.Cleanup(mirror.Close)
-	// The lock of the lab's releases, but for these.
+	s.Mirror, s.Lock = mirror.URL, filepath.Join(labkit.WorkDir(), "stand-ins.lock.json")
+	writeEditedLock(t, s.Lock, func(digests map[string]string) {
+		for p := range digests {
+			if is(p) {
+				digests[p] = fmt.Sprintf("sha256:%x", sha256.Sum256(of(p)))
+			}
+		}
+	})
+}
+
+// writeEditedLock writes a copy of the suite's lock file, in which edit has changed the digests of files.
+func writeEditedLock(t testing.TB, file string, edit func(digests map[string]string)) {
+	t.Helper()
 	text, err := os.ReadFile(filepath.Join(labkit.WorkDir(), "artifacts.lock.json"))
 	if err != nil {
 		t.Fatal(err)
@@ -73,14 +85,9 @@ func standIns(t testing.TB, net string, s *shape, size int) {
 	if err := json.Unmarshal(text, &lock); err != nil {
 		t.Fatal(err)
 	}
-	for p := range lock.Files {
-		if is(p) {
-			lock.Files[p] = fmt.Sprintf("sha256:%x", sha256.Sum256(of(p)))
-		}
-	}
+	edit(lock.Files)
 	text, err = json.Marshal(lock)
-	s.Mirror, s.Lock = mirror.URL, filepath.Join(labkit.WorkDir(), "stand-ins.lock.json")
-	if err := errors.Join(err, os.WriteFile(s.Lock, text, 0o644)); err != nil {
+	if err := errors.Join(err, os.WriteFile(file, text, 0o644)); err != nil {
 		t.Fatal(err)
 	}
 }

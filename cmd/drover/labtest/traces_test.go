@@ -39,19 +39,27 @@ systemctl list-units --type=service --all --plain --no-legend | cut -d' ' -f1 | 
 	{ print "unit", v["Id"], v["ActiveEnterTimestampMonotonic"], v["InvocationID"], v["NRestarts"] }'
 `
 
-// hostTraces looks at hosts, all at once.
-func (c *cluster) hostTraces(t *testing.T, hosts ...string) traces {
-	t.Helper()
-	tr := traces{files: map[string]string{}, units: map[string]string{}}
+// eachOutput runs a script on hosts, all at once, and passes the outputs to use, one at a time.
+// A host on which the script fails makes the test fail, and is left out.
+func (c *cluster) eachOutput(t *testing.T, hosts []string, script string, use func(host, out string)) {
 	var mu sync.Mutex
 	labkit.Each(hosts, func(host string) {
-		out, err := c.try(t.Context(), host, look)
-		mu.Lock()
-		defer mu.Unlock()
+		out, err := c.try(t.Context(), host, script)
 		if err != nil {
 			t.Error(err)
 			return
 		}
+		mu.Lock()
+		defer mu.Unlock()
+		use(host, out)
+	})
+}
+
+// hostTraces looks at hosts, all at once.
+func (c *cluster) hostTraces(t *testing.T, hosts ...string) traces {
+	t.Helper()
+	tr := traces{files: map[string]string{}, units: map[string]string{}}
+	c.eachOutput(t, hosts, look, func(host, out string) {
 		for line := range strings.Lines(out) {
 			kind, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 			name, times, _ := strings.Cut(rest, " ")

@@ -3,7 +3,6 @@ package labtest
 import (
 	"crypto/rand"
 	"crypto/x509"
-	"encoding/json"
 	"encoding/pem"
 	"fmt"
 	"os"
@@ -11,8 +10,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 )
 
 // droppedUpload is a master that hangs up while it is sent something large. What
@@ -130,32 +127,19 @@ const cachedPassword = "labtest-s3cret"
 // wrongLock is the suite's lock, with another digest of a component.
 func wrongLock(t *testing.T, component string) string {
 	t.Helper()
-	content, err := os.ReadFile(filepath.Join(labkit.WorkDir(), "artifacts.lock.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var lock struct {
-		SchemaVersion int               `json:"schema_version"`
-		Files         map[string]string `json:"files"`
-		Images        map[string]string `json:"images"`
-	}
-	if err := json.Unmarshal(content, &lock); err != nil {
-		t.Fatal(err)
-	}
-	changed := 0
-	for file := range lock.Files {
-		if strings.Contains(file, component) {
-			lock.Files[file] = "sha256:" + strings.Repeat("0", 64)
-			changed++
-		}
-	}
-	if content, err = json.Marshal(lock); err != nil || changed != 1 {
-		t.Fatalf("%d of %v, %v", changed, lock.Files, err)
-	}
 	path := filepath.Join(t.TempDir(), "lock.json")
-	if err := os.WriteFile(path, content, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	writeEditedLock(t, path, func(digests map[string]string) {
+		changed := 0
+		for file := range digests {
+			if strings.Contains(file, component) {
+				digests[file] = "sha256:" + strings.Repeat("0", 64)
+				changed++
+			}
+		}
+		if changed != 1 {
+			t.Fatalf("%d of %v", changed, digests)
+		}
+	})
 	return path
 }
 

@@ -7,8 +7,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,24 +44,7 @@ func newBare(t *testing.T) *bare {
 	b.machine.HandleScript("drover() {", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
 	b.machine.Handle("install", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
 	s := hosttest.Serve(t, b.machine, hosttest.Config{})
-	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/calico.yaml") {
-			_, _ = w.Write(calicoManifest(t))
-		}
-	}))
-	t.Cleanup(mirror.Close)
-	b.write(t, "inventory.hcl", fmt.Sprintf(`
-cluster "one" {
-  masters      = ["kube-master-1"]
-  pod_cidr     = "10.100.0.0/16"
-  service_cidr = "10.101.0.0/16"
-}
-artifacts {
-  mirror        = %q
-  registry      = %q
-  registry_http = true
-}
-ssh {
+	b.write(t, "inventory.hcl", clusterWithMirror(t)+fmt.Sprintf(`ssh {
   user          = "root"
   become        = "none"
   port          = %d
@@ -71,17 +52,11 @@ ssh {
   identity_file = %q
 }
 kube_master "kube-master-1" { address = "192.0.2.11" }
-`, mirror.URL, strings.TrimPrefix(mirror.URL, "http://"), s.Port, s.KnownHosts, s.KeyFile))
-	// No machine may have a loopback address; the operator's own ssh_config may.
+`, s.Port, s.KnownHosts, s.KeyFile))
 	home := t.TempDir()
 	t.Setenv("HOME", home)
 	t.Setenv("XDG_STATE_HOME", "")
-	if err := os.Mkdir(filepath.Join(home, ".ssh"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(home, ".ssh", "config"), []byte("HostName "+s.Address+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	redirectSSH(t, home, s.Address)
 	if code, _, stderr := b.drover("", "artifacts", "lock"); code != 0 {
 		t.Fatal(stderr)
 	}

@@ -34,30 +34,14 @@ func newFleet(t *testing.T, size int, conf hosttest.Config, ssh, more string) *f
 	if conf.Tunnel == nil {
 		conf.Tunnel = reached
 	}
-	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/calico.yaml") {
-			_, _ = w.Write(calicoManifest(t))
-		}
-	}))
-	t.Cleanup(mirror.Close)
 	var hcl strings.Builder
-	fmt.Fprintf(&hcl, `
-cluster "one" {
-  masters      = ["kube-master-1"]
-  pod_cidr     = "10.100.0.0/16"
-  service_cidr = "10.101.0.0/16"
-}
-artifacts {
-  mirror        = %q
-  registry      = %q
-  registry_http = true
-}
-ssh {
+	hcl.WriteString(clusterWithMirror(t))
+	fmt.Fprintf(&hcl, `ssh {
   known_hosts = "known_hosts"
   %s
 }
 %s
-`, mirror.URL, strings.TrimPrefix(mirror.URL, "http://"), ssh, more)
+`, ssh, more)
 	if size > 100 { // what a mesh of them costs is not played
 		hcl.WriteString("capacity {\n  threshold \"mesh-size\" {\n    warn = 9999\n    fail = 9999\n  }\n}\n")
 	}
@@ -94,13 +78,7 @@ ssh {
 	if err := os.WriteFile(filepath.Join(f.dir, "inventory.hcl"), []byte(hcl.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	// No machine may have a loopback address; the operator's own ssh_config may.
-	if err := os.Mkdir(filepath.Join(f.home, ".ssh"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(f.home, ".ssh", "config"), []byte("HostName "+address+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	redirectSSH(t, f.home, address)
 	if err := os.WriteFile(filepath.Join(f.dir, "bgp.secret"), []byte(bgpSecret), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -108,6 +86,40 @@ ssh {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return f
+}
+
+// clusterWithMirror starts a mirror and returns the cluster and artifacts blocks of an inventory that uses it.
+func clusterWithMirror(t *testing.T) string {
+	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/calico.yaml") {
+			_, _ = w.Write(calicoManifest(t))
+		}
+	}))
+	t.Cleanup(mirror.Close)
+	return fmt.Sprintf(`
+cluster "one" {
+  masters      = ["kube-master-1"]
+  pod_cidr     = "10.100.0.0/16"
+  service_cidr = "10.101.0.0/16"
+}
+artifacts {
+  mirror        = %q
+  registry      = %q
+  registry_http = true
+}
+`, mirror.URL, strings.TrimPrefix(mirror.URL, "http://"))
+}
+
+// redirectSSH writes an ssh_config into home that sends all connections to address.
+// No machine may have a loopback address; the operator's own ssh_config may.
+func redirectSSH(t *testing.T, home, address string) {
+	t.Helper()
+	if err := os.Mkdir(filepath.Join(home, ".ssh"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(home, ".ssh", "config"), []byte("HostName "+address+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // reached plays a network in which everybody reaches everybody.

@@ -61,11 +61,8 @@ nothing. Exit code 69: a master is unreachable.`,
 			if err != nil {
 				return err
 			}
-			s, err := readLock(c.Context(), a, cluster)
+			s, err := showLock(c.Context(), a, cluster, format)
 			if err != nil {
-				return err
-			}
-			if err := a.view.Lock(s, format); err != nil {
 				return err
 			}
 			return unreachableExitCode(s.Unreachable)
@@ -76,8 +73,9 @@ nothing. Exit code 69: a master is unreachable.`,
 	return c
 }
 
-// readLock reads the lock and warns about unreachable masters, whose errors are in the result's Unreachable.
-func readLock(ctx context.Context, a *app, cluster *inventory.Cluster) (provision.LockState, error) {
+// showLock reads the lock and prints it. It warns about unreachable masters, whose errors are in the result's
+// Unreachable.
+func showLock(ctx context.Context, a *app, cluster *inventory.Cluster, format view.Format) (provision.LockState, error) {
 	client := provision.NewClient(cluster, a.runOptions(nil))
 	defer client.Close()
 	s := client.ReadLock(ctx)
@@ -85,7 +83,7 @@ func readLock(ctx context.Context, a *app, cluster *inventory.Cluster) (provisio
 		return s, context.Cause(ctx)
 	}
 	a.view.Unreachable("could not be asked", s.Unreachable)
-	return s, nil
+	return s, a.view.Lock(s, format)
 }
 
 func lockBreakCommand(a *app) *cobra.Command {
@@ -105,11 +103,8 @@ at most two minutes, and immediately for runs on the same machine.`,
 			if err != nil {
 				return err
 			}
-			s, err := readLock(c.Context(), a, cluster)
+			s, err := showLock(c.Context(), a, cluster, view.Text)
 			if err != nil {
-				return err
-			}
-			if err := a.view.Lock(s, view.Text); err != nil {
 				return err
 			}
 			if len(s.Masters) == 0 { // no master answered

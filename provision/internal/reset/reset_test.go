@@ -190,6 +190,14 @@ if [ "$links" ]; then readlink $links; fi
 ls /var/lib/drover/etcd-snapshots 2>/dev/null
 exit 0
 `
+	const nothingDeleted = `precious
+io.containerd.metadata.v1.bolt
+member
+cpu_manager_state
+plugins
+pods
+etcd-1.db
+`
 	for name, c := range map[string]struct {
 		layout      string
 		withBackups bool
@@ -217,26 +225,12 @@ nothing in /var/lib/containerd/io.containerd.metadata.v1.bolt is deleted, becaus
 nothing in /var/lib/etcd/member is deleted, because what is mounted there cannot be told
 could not be removed: /var/lib/kubelet/cpu_manager_state /var/lib/kubelet/plugins /var/lib/kubelet/pods /var/lib/containerd/io.containerd.metadata.v1.bolt /var/lib/etcd/member
 FAILED
-precious
-io.containerd.metadata.v1.bolt
-member
-cpu_manager_state
-plugins
-pods
-etcd-1.db
-`},
+` + nothingDeleted},
 		"a systemd that does not answer": {layout: "state=; mkdir -p /var/lib/kubelet", want: `containerd.service does not stop
 etcd.service does not stop
 kubelet.service does not stop
 FAILED
-precious
-io.containerd.metadata.v1.bolt
-member
-cpu_manager_state
-plugins
-pods
-etcd-1.db
-`},
+` + nothingDeleted},
 		"with backups": {layout: "mkdir -p /var/lib/kubelet", withBackups: true, want: "precious\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

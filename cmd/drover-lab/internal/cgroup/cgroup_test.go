@@ -215,9 +215,9 @@ func TestWorkingSet(t *testing.T) {
 	}
 }
 
-// On the real hierarchies: processes are found at any depth, killed, and their
-// groups removed.
-func TestRealGroups(t *testing.T) {
+// realTree opens this machine's hierarchies, or skips the test.
+func realTree(t *testing.T) Tree {
+	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("needs root for control groups")
 	}
@@ -225,6 +225,13 @@ func TestRealGroups(t *testing.T) {
 	if err != nil {
 		t.Skip(err)
 	}
+	return tree
+}
+
+// On the real hierarchies: processes are found at any depth, killed, and their
+// groups removed.
+func TestRealGroups(t *testing.T) {
+	tree := realTree(t)
 	group := fmt.Sprintf("/drover-unit-%d", os.Getpid())
 	if err := tree.Create(group + "/a/b"); err != nil { // on v2 only leaves hold processes
 		t.Skipf("control groups cannot be made here: %v", err)
@@ -284,13 +291,7 @@ func TestRealGroups(t *testing.T) {
 
 // Entering is for this very process, so another one does it here.
 func TestEnter(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root for control groups")
-	}
-	tree, err := Open()
-	if err != nil {
-		t.Skip(err)
-	}
+	tree := realTree(t)
 	if group := os.Getenv("ENTER"); group != "" {
 		if err := tree.Enter(group); err != nil {
 			t.Fatal(err)
