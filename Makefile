@@ -90,7 +90,7 @@ demo-down: ## take the demo down
 	$(LAB) --lab lab down
 
 golden: ## rewrite golden files from what is rendered now
-	for p in $$(grep -rl --include=*_test.go "\"update\"" inventory manifests provision cmd | xargs -n1 dirname | sort -u); do $(GO) test ./$$p -update || exit 1; done
+	for p in $$(grep -rl --include=*_test.go 'flag.Bool("update"' inventory manifests provision cmd | xargs -n1 dirname | sort -u); do $(GO) test ./$$p -update || exit 1; done
 
 fuzz: ## fuzz the parsers, 30 s each
 	$(GO) test ./inventory -run '^$$' -fuzz FuzzLoad -fuzztime 30s
