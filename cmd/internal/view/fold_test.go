@@ -92,6 +92,25 @@ func TestWaitsAreToldOnce(t *testing.T) {
 	})
 }
 
+// While hosts become ready one after the other, only a new reason gets a line.
+func TestShrinkingWaitIsPrintedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s showing
+		s.add(plan.Create, 1, "ready", "nodes")
+		s.begin()
+		for _, text := range []string{"a is down; b is down", "a is down; b boots", "b boots"} {
+			s.tell(0, report.Waiting, text)
+			time.Sleep(time.Second)
+		}
+		s.tell(0, report.Done, "")
+		s.Close()
+		s.want(t, `    0.0s  n1/ready:nodes  waiting: a is down; b is down
+    1.0s  n1/ready:nodes  waiting: a is down; b boots
+    3.0s  n1/ready:nodes  created (1s)
+`)
+	})
+}
+
 // Of many changes those that disturb nothing are told together, all others by themselves.
 func TestManyChangesAreToldTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

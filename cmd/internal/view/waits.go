@@ -63,19 +63,21 @@ func (w *waiting) due() bool {
 	return true
 }
 
-// isNew reports whether the latest cause was not printed yet, and marks it as printed.
-func (w *waiting) isNew() bool {
-	cause := strings.Map(func(r rune) rune { // a changed count is not a new cause
+// isNew reports whether the latest event has a cause that was not printed yet, and marks its causes as printed.
+// An event lists its causes with semicolons, such as one for each host. A shorter list is nothing new.
+func (w *waiting) isNew() (isNew bool) {
+	causes := strings.Map(func(r rune) rune { // a changed count is not a new cause
 		if r >= '0' && r <= '9' {
 			return -1
 		}
 		return r
 	}, w.latest.Text)
-	if w.printed[cause] {
-		return false
+	for cause := range strings.SplitSeq(causes, "; ") {
+		if !w.printed[cause] {
+			isNew, w.printed[cause], w.last = true, true, w.latest.Text
+		}
 	}
-	w.printed[cause], w.last = true, w.latest.Text
-	return true
+	return isNew
 }
 
 // ends forgets a wait, and reports whether it was printed.
