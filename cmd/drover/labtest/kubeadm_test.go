@@ -2,6 +2,7 @@ package labtest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -86,8 +87,7 @@ get {{.containerd}} | tar -xz -C /usr/local
 get {{index . "cni-plugins"}} | tar -xz -C /opt/cni/bin
 get {{.runc}} >/usr/local/sbin/runc
 get {{.kubelet}} >/usr/bin/kubelet
-get {{.kubeadm}} >/usr/bin/kubeadm
-chmod 0755 /usr/local/sbin/runc /usr/bin/kubelet /usr/bin/kubeadm
+chmod 0755 /usr/local/sbin/runc /usr/bin/kubelet
 cat >/etc/containerd/config.toml <<'END'
 version = 3
 [plugins.'io.containerd.cri.v1.runtime']
@@ -136,9 +136,11 @@ systemctl enable --quiet kubelet
 func (c *cluster) prepare(t testing.TB, images string) {
 	t.Helper()
 	values := map[string]string{"net": c.Net}
-	for _, name := range []string{"containerd", "cni-plugins", "runc", "kubelet", "kubeadm"} {
+	for _, name := range []string{"containerd", "cni-plugins", "runc", "kubelet"} {
 		values[name] = oneLab.Components(t).Artifact(t, name).Path
 	}
+	oneLab.Must(t, "components", "build", "kubeadm")
+	kubeadm := oneLab.Components(t, "kubeadm").Artifact(t, "kubeadm").File
 	var script strings.Builder
 	if err := prepareTemplate.Execute(&script, values); err != nil {
 		t.Fatal(err)
@@ -148,7 +150,10 @@ func (c *cluster) prepare(t testing.TB, images string) {
 			t.Error(err)
 			return
 		}
-		if err := c.importImages(t.Context(), host, images); err != nil {
+		if err := errors.Join(
+			c.send(t.Context(), host, kubeadm, "sudo install /dev/stdin /usr/bin/kubeadm"),
+			c.send(t.Context(), host, images, "sudo ctr --namespace k8s.io images import -"),
+		); err != nil {
 			t.Error(err)
 		}
 	})
@@ -157,16 +162,17 @@ func (c *cluster) prepare(t testing.TB, images string) {
 	}
 }
 
-func (c *cluster) importImages(ctx context.Context, host, images string) error {
-	archive, err := os.Open(images)
+// send runs a command on a host with a local file as its input.
+func (c *cluster) send(ctx context.Context, host, file, command string) error {
+	input, err := os.Open(file)
 	if err != nil {
 		return err
 	}
-	defer archive.Close()
-	cmd := exec.CommandContext(ctx, os.Getenv("DROVER_LAB"), c.Flags("ssh", host, "sudo ctr --namespace k8s.io images import -")...)
-	cmd.Stdin = archive
+	defer input.Close()
+	cmd := exec.CommandContext(ctx, os.Getenv("DROVER_LAB"), c.Flags("ssh", host, command)...)
+	cmd.Stdin = input
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("images of %s: %w: %s", host, err, out)
+		return fmt.Errorf("%s on %s: %w: %s", command, host, err, out)
 	}
 	return nil
 }
@@ -210,7 +216,7 @@ func (c *cluster) byHand(t testing.TB) *laps {
 	master := c.masters()[0]
 	var config strings.Builder
 	err := kubeadmConfig.Execute(&config, map[string]string{
-		"Address": c.address(master), "Kubernetes": oneLab.Components(t).Artifact(t, "kubeadm").Version,
+		"Address": c.address(master), "Kubernetes": oneLab.Components(t).Artifact(t, "kubelet").Version,
 		"Etcd": tag(etcdImage(t)), "CoreDNS": tag(oneLab.Components(t).Image(t, "registry.k8s.io/coredns/coredns").Name),
 	})
 	if err != nil {

@@ -34,7 +34,7 @@ func kubeadmImages(t testing.TB, file string) {
 			all[i.Name] = saved(t, i.Dir)
 		}
 	}
-	version := ":v" + oneLab.Components(t).Artifact(t, "kubeadm").Version
+	version := ":v" + oneLab.Components(t).Artifact(t, "kubelet").Version
 	for _, program := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy"} {
 		base := bare(t, "/usr/local/bin")
 		if program == "kube-proxy" { // it calls nft, which this one has

@@ -1,4 +1,4 @@
-// CoreDNS with the plugins of the release.
+// CoreDNS. coredns/main.go selects its plugins.
 module drover-lab.invalid/components/coredns
 
 go 1.26.0

@@ -10,8 +10,8 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components/internal/gotool"
 )
 
-// This file defines how drover-lab compiles Calico's programs, and at which upstream paths its mirror serves
-// calico.yaml and calicoctl. calicoimages.go puts the programs into container images.
+// This file defines how drover-lab compiles Calico's programs, and at which upstream path its mirror serves
+// calico.yaml. calicoimages.go puts the programs into container images.
 
 const (
 	calicoModule = "github.com/projectcalico/calico"
@@ -33,8 +33,6 @@ func calicoSet(files fs.FS) (recipe, error) {
 		"main.VERSION",
 		calicoModule + "/node/pkg/lifecycle/startup.VERSION",
 		calicoModule + "/node/buildinfo.GitVersion",
-		calicoModule + "/calicoctl/calicoctl/commands.VERSION",
-		calicoModule + "/calicoctl/calicoctl/commands/common.VERSION",
 	} {
 		flags += " -X " + variable + "=" + tag
 	}
@@ -49,11 +47,6 @@ func calicoSet(files fs.FS) (recipe, error) {
 				// module, which go.sum verifies.
 				Pinned: "6fc99a9b18f3b9f878f7981f384c7bb7c869c79a6da11781a2a8d50bef79e2fb",
 			},
-			{
-				Component: "calicoctl",
-				Path:      github("projectcalico/calico", tag, "calicoctl-linux-"+arch()),
-				Sums:      github("projectcalico/calico", tag, "SHA256SUMS"),
-			},
 		},
 		// These programs are not release files, but the images need them.
 		keep: []string{"calico", "calico-node", "check-status", "install", "kube-controllers", "mountns", "wrapper"},
@@ -61,7 +54,7 @@ func calicoSet(files fs.FS) (recipe, error) {
 	}, nil
 }
 
-// packCalico adds calico.yaml and calicoctl to the release files. It also saves the service scripts and BIRD
+// packCalico adds calico.yaml to the release files. It also saves the service scripts and BIRD
 // templates from Calico's source, which the calico/node image needs.
 func packCalico(ctx context.Context, w *work) error {
 	source, err := w.moduleDir(ctx, calicoModule)
@@ -87,8 +80,5 @@ func packCalico(ctx context.Context, w *work) error {
 	if err := os.WriteFile(file, manifest, 0o644); err != nil {
 		return err
 	}
-	if err := w.published("calico"); err != nil {
-		return err
-	}
-	return w.program("calicoctl")
+	return w.published("calico")
 }

@@ -13,17 +13,29 @@ import (
 // This file defines the build recipe for Kubernetes: how drover-lab compiles its binaries, and under which upstream
 // paths a lab's mirror serves them.
 
-// kubernetesPrograms returns the Kubernetes binaries that a lab's mirror serves.
-func kubernetesPrograms() []string {
-	return []string{
-		"kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler",
-		"kubeadm", "kubectl", "kubelet",
+// kubernetesSet returns the recipe for the programs of a cluster in one version of Kubernetes. That version is
+// pinned by the go.mod file NAME.mod in files, where NAME is the parameter name, such as "kubernetes" or
+// "next-kubernetes".
+func kubernetesSet(files fs.FS, name string) (recipe, error) {
+	r, err := kubernetesPrograms(files, name,
+		"kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler", "kubectl", "kubelet")
+	if err != nil {
+		return recipe{}, err
 	}
+	r.builds[0].Packages = append(r.builds[0].Packages, "k8s.io/kubernetes/test/images/agnhost")
+	r.keep = []string{"agnhost"} // not a release file, but needed for the agnhost test image
+	return r, nil
 }
 
-// kubernetesSet returns the recipe for one version of Kubernetes. That version is pinned by the go.mod file
-// NAME.mod in files, where NAME is the parameter name, such as "kubernetes" or "next-kubernetes".
-func kubernetesSet(files fs.FS, name string) (recipe, error) {
+// kubeadmSet returns the recipe for kubeadm. Only the benchmark that compares drover with it asks for it.
+func kubeadmSet(files fs.FS) (recipe, error) {
+	r, err := kubernetesPrograms(files, "kubernetes", "kubeadm")
+	r.name, r.optional = "kubeadm", true
+	return r, err
+}
+
+// kubernetesPrograms returns the recipe for some commands of the Kubernetes that NAME.mod pins.
+func kubernetesPrograms(files fs.FS, name string, programs ...string) (recipe, error) {
 	r, err := moduleSet(files, name, "k8s.io/kubernetes")
 	if err != nil {
 		return recipe{}, err
@@ -44,15 +56,15 @@ func kubernetesSet(files fs.FS, name string) (recipe, error) {
 		}
 	}
 	r.builds = []gotool.Build{{LDFlags: strings.Join(flags, " ")}}
-	r.space = 5 * gib            // peak disk usage of the build
-	r.keep = []string{"agnhost"} // not a release file, but needed for the agnhost test image
-	for _, p := range kubernetesPrograms() {
+	r.space = 5 * gib // peak disk usage of the build
+	for _, p := range programs {
+		r.builds[0].Packages = append(r.builds[0].Packages, "k8s.io/kubernetes/cmd/"+p)
 		file := path.Join("dl.k8s.io/release/v"+r.version, "bin/linux", arch(), p)
 		r.releases = append(r.releases, release{Component: p, Path: file, Sums: file + ".sha256"})
 	}
 	// After the compilation, each binary becomes a release file as it is, without an archive.
 	r.pack = func(_ context.Context, w *work) error {
-		for _, p := range kubernetesPrograms() {
+		for _, p := range programs {
 			if err := w.program(p); err != nil {
 				return err
 			}

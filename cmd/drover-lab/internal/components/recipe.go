@@ -120,3 +120,13 @@ func (m *module) requires(path string) (string, error) {
 	}
 	return "", fmt.Errorf("component module %s does not require %s", f.Module.Mod.Path, path)
 }
+
+// readMain adds the lab's own NAME/main.go to the module.
+func (m *module) readMain(files fs.FS, name string) error {
+	source, err := fs.ReadFile(files, "components/"+name+"/main.go")
+	if err != nil {
+		return fmt.Errorf("component module %s: %w", name, err)
+	}
+	m.Sources = map[string][]byte{"main.go": source}
+	return nil
+}

@@ -109,7 +109,6 @@ func TestRecipes(t *testing.T) {
 		"github.com/opencontainers/runc/releases/download/v1.3.6/runc." + arch(),
 		"github.com/containernetworking/plugins/releases/download/v1.9.1/cni-plugins-linux-" + arch() + "-v1.9.1.tgz",
 		"raw.githubusercontent.com/projectcalico/calico/v3.30.1/manifests/calico.yaml",
-		"github.com/projectcalico/calico/releases/download/v3.30.1/calicoctl-linux-" + arch(),
 	} {
 		if !paths[want] {
 			t.Errorf("no set publishes %s", want)
@@ -149,7 +148,7 @@ func TestSecondKubernetes(t *testing.T) {
 	}
 }
 
-// The next patch releases take long to compile, so no lab may depend on them.
+// The next patch releases and kubeadm take long to compile, so no lab may depend on them.
 func TestNextPatchOnlyByName(t *testing.T) {
 	cache := Cache{Dir: t.TempDir()}
 	usual, err := List(t.Context(), cache)
@@ -159,7 +158,7 @@ func TestNextPatchOnlyByName(t *testing.T) {
 	versions := map[string]string{}
 	for _, s := range usual {
 		versions[s.Set] = "v" + s.Version
-		if strings.HasPrefix(s.Set, nextPatch) {
+		if strings.HasPrefix(s.Set, nextPatch) || s.Set == "kubeadm" {
 			t.Errorf("%s is selected by default", s.Set)
 		}
 	}

@@ -46,14 +46,14 @@ func recipes(files fs.FS) ([]recipe, error) {
 		name := strings.TrimSuffix(path.Base(file), ".mod")
 		makers = append(makers, named(name, kubernetesSet))
 	}
-	makers = append(makers, named(nextPatch+"etcd", etcdSet), named(nextPatch+"kubernetes", kubernetesSet))
+	makers = append(makers, named(nextPatch+"etcd", etcdSet), named(nextPatch+"kubernetes", kubernetesSet), kubeadmSet)
 	var all []recipe
 	for _, make := range makers {
 		r, err := make(files)
 		if err != nil {
 			return nil, err
 		}
-		r.optional = strings.HasPrefix(r.name, nextPatch)
+		r.optional = r.optional || strings.HasPrefix(r.name, nextPatch)
 		all = append(all, r)
 	}
 	images, err := imageSets(all)
@@ -83,11 +83,9 @@ func pauseSet(files fs.FS) (recipe, error) {
 	if err != nil {
 		return recipe{}, err
 	}
-	source, err := fs.ReadFile(files, "components/pause/main.go")
-	if err != nil {
-		return recipe{}, fmt.Errorf("component module pause: %w", err)
+	if err := m.readMain(files, "pause"); err != nil {
+		return recipe{}, err
 	}
-	m.Sources = map[string][]byte{"main.go": source}
 	return recipe{
 		name: "pause", version: "3.10", module: m, space: 50 * mib, keep: []string{"pause"},
 		builds: []gotool.Build{{Packages: []string{"."}, LDFlags: stripped}},
@@ -180,14 +178,22 @@ func containerdSet(files fs.FS) (recipe, error) {
 
 func corednsSet(files fs.FS) (recipe, error) {
 	r, err := moduleSet(files, "coredns", "github.com/coredns/coredns",
-		gotool.Build{LDFlags: stripped, Tags: "grpcnotrace"})
+		gotool.Build{Packages: []string{"main.go"}, LDFlags: stripped, Tags: "grpcnotrace"})
 	if err != nil {
+		return recipe{}, err
+	}
+	if err := r.module.readMain(files, "coredns"); err != nil { // it selects the plugins
 		return recipe{}, err
 	}
 	file := github("coredns/coredns", "v"+r.version, "coredns_"+r.version+"_linux_"+arch()+".tgz")
 	r.space = 800 * mib
 	r.keep = []string{"coredns"}
 	r.releases = []release{{Component: "coredns", Path: file, Sums: file + ".sha256"}}
-	r.pack = func(_ context.Context, w *work) error { return w.archive("coredns", "./", "coredns") }
+	r.pack = func(_ context.Context, w *work) error {
+		if err := w.rename("main", "coredns"); err != nil {
+			return err
+		}
+		return w.archive("coredns", "./", "coredns")
+	}
 	return r, nil
 }

@@ -64,7 +64,7 @@ func (l Labs) components(ctx context.Context, o UpOptions) (components.Set, erro
 }
 
 // compiling is the processor time that compiling all components takes.
-const compiling = 35 * time.Minute
+const compiling = 30 * time.Minute
 
 // releases chooses the source of components, in this order: the cache, the mirror that the user asked for (wanted),
 // upstream, or the compiler. A nil from means compiled components. full reports whether all components of that
