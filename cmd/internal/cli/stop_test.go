@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	ossignal "os/signal"
 	"strings"
 	"syscall"
 	"testing"
@@ -66,6 +67,9 @@ func waitFor(t *testing.T, what string, c <-chan struct{}) {
 // The first signal lets what is under way on a host end, begins nothing more, and
 // says what is where.
 func TestASignalEndsBetweenTwoChanges(t *testing.T) {
+	if ossignal.Ignored(syscall.SIGHUP) { // under nohup; drover would inherit that, unless this process handles the signal
+		ossignal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	for signal, code := range map[syscall.Signal]int{syscall.SIGHUP: 129, syscall.SIGINT: 130, syscall.SIGTERM: 143} {
 		t.Run(signal.String(), func(t *testing.T) {
 			f := newFleet(t, 2, hosttest.Config{}, rootUser, "")
