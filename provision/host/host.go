@@ -19,6 +19,9 @@ type Cmd struct {
 	Hide []string
 	// Limit bounds the command; 0 is the transport's default of a minute.
 	Limit time.Duration
+	// Buffer, if not nil, is storage that Result.Stdout may use. The caller may reuse it only after the command has
+	// returned without an error.
+	Buffer []byte
 }
 
 // String returns the quoted and redacted command line.

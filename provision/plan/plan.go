@@ -36,16 +36,18 @@ type State map[string]string
 
 // Unknown is the state of a resource that cannot be observed yet, such as an API object before the cluster
 // exists.
-func Unknown() State { return State{"": "known after"} }
+func Unknown() State { return State{"": unknown} }
 
 // Unseen is the state of a resource that may exist but cannot be observed now, such as an API object while
 // no API server answers.
-func Unseen() State { return State{"": "cannot be seen"} }
+func Unseen() State { return State{"": unseen} }
+
+const unknown, unseen = "known after", "cannot be seen"
 
 // IsUnknown reports whether s is Unknown or Unseen.
-func (s State) IsUnknown() bool { return maps.Equal(s, Unknown()) || s.isUnseen() }
+func (s State) IsUnknown() bool { return len(s) == 1 && s[""] == unknown || s.isUnseen() }
 
-func (s State) isUnseen() bool { return maps.Equal(s, Unseen()) }
+func (s State) isUnseen() bool { return len(s) == 1 && s[""] == unseen }
 
 // Equal reports whether two states are the same; absent equals only absent.
 func (s State) Equal(o State) bool { return (s == nil) == (o == nil) && maps.Equal(s, o) }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/ospackage"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/puppet"
@@ -27,6 +28,8 @@ type builder struct {
 	// the latest wanted state by kind and name; hosts that want the same share one map
 	wants  map[string]plan.State
 	kernel resource.Sysctls // the same on all hosts
+	// the programs that every host runs
+	nodeReleases []artifact.Release
 	// what must be done before programs (releases) are downloaded to the host that is being built
 	forReleases []plan.ID
 	// the items and program versions of the host that is being built, for its Facter fact
@@ -145,6 +148,9 @@ func (b *builder) fact(h inventory.Host) resource.Fact {
 
 // all adds the packages, kernel settings and services of a host.
 func (b *builder) all(h inventory.Host) error {
+	if b.nodeReleases == nil {
+		b.nodeReleases = artifact.NodeReleases(b.Cluster)
+	}
 	packages := b.packages(h)
 	b.forReleases = nil
 	if b.Cluster.Artifacts.FanOut {

@@ -59,10 +59,10 @@ func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error
 			inputs = append(inputs, item)
 		}
 	}
-	inputs = append(inputs, b.releases(h, artifact.NodeReleases(b.Cluster), "containerd")...)
+	inputs = append(inputs, b.releases(h, b.nodeReleases, "containerd")...)
 	// runc and the CNI plugins are started for each container, so that a new version needs no
 	// restart.
-	needs = append(needs, ids(b.releases(h, artifact.NodeReleases(b.Cluster), "runc", "cni-plugins"))...)
+	needs = append(needs, ids(b.releases(h, b.nodeReleases, "runc", "cni-plugins"))...)
 	unit := b.add(resource.Unit{Host: h.Name, Name: manifests.ContainerdUnit, Inputs: inputs, Needs: needs, Serial: "containerd", RampUp: true, Hooks: resource.Hooks{SmokeTest: criLoads}})
 	b.add(b.images(h, unit.ID))
 	return unit.ID, nil
@@ -106,16 +106,16 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	}
 	// Set these only now, so that hosts with equal settings share one cached rendering of the file above.
 	kubelet.NodeName, kubelet.NodeIP = h.Name, h.Address
-	unit, err := b.Rendered.one(kubelet, kubelet.Unit)
+	unit, err := kubelet.Unit()
 	if err != nil {
 		return err
 	}
-	files := []rendering{unit, settings}
+	files := []rendering{withDigests(unit), settings}
 	ca := sharedItem(h, caFile(pki.ClusterCA))
 	if b.Cluster.API.Endpoint != "" && h.Role == inventory.RoleNode {
 		b.clusterCA(h) // without an API endpoint, balancer has already added the CA certificate
 	}
-	inputs := slices.Concat(b.files(h, files), b.releases(h, artifact.NodeReleases(b.Cluster), "kubelet"), []plan.Item{ca})
+	inputs := slices.Concat(b.files(h, files), b.releases(h, b.nodeReleases, "kubelet"), []plan.Item{ca})
 	// This master replaces another machine, whose etcd member is j.Former.
 	if j := b.joiner(h.Name); j != nil && j.Former != nil {
 		// The credentials of a kubelet mark the host as joined. On a new machine they are written
@@ -161,16 +161,16 @@ func (b *builder) kubeProxy(h inventory.Host, needs []plan.ID) error {
 		return err
 	}
 	proxy.NodeName = h.Name
-	unit, err := b.Rendered.one(proxy, proxy.Unit)
+	unit, err := proxy.Unit()
 	if err != nil {
 		return err
 	}
-	files := []rendering{unit, settings}
+	files := []rendering{withDigests(unit), settings}
 	config, err := b.kubeconfig(h, manifests.KubeProxyKubeconfig, "system:kube-proxy", "kube-proxy")
 	if err != nil {
 		return err
 	}
-	inputs := slices.Concat(b.files(h, files), b.releases(h, artifact.NodeReleases(b.Cluster), "kube-proxy"),
+	inputs := slices.Concat(b.files(h, files), b.releases(h, b.nodeReleases, "kube-proxy"),
 		b.certificates(h, pki.NodeCertificates(), nil, "kube-proxy"), []plan.Item{config})
 	b.add(resource.Unit{Host: h.Name, Name: manifests.KubeProxyUnit, Inputs: inputs, Serial: "kube-proxy", RampUp: true, MinUptime: minUptime,
 		Needs: append(slices.Clone(needs), resource.GateID(gateAPI)),

@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"bytes"
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -38,16 +39,23 @@ func (r *Renderings) all(from any, render func() ([]manifests.File, error)) ([]r
 	}
 	out := make([]rendering, len(files))
 	for i, f := range files {
-		out[i] = rendering{File: f, digest: digest(manifests.Former(f.Content))}
-		if own := digest(f.Content); own != out[i].digest {
-			out[i].ownDigest = own
-		}
+		out[i] = withDigests(f)
 	}
 	if r.files == nil {
 		r.files = map[string][]rendering{}
 	}
 	r.files[key] = out
 	return out, nil
+}
+
+// withDigests computes the digests of a rendered file.
+func withDigests(f manifests.File) rendering {
+	former := manifests.Former(f.Content)
+	r := rendering{File: f, digest: digest(former)}
+	if !bytes.Equal(former, f.Content) {
+		r.ownDigest = digest(f.Content)
+	}
+	return r
 }
 
 // one is like all, for a single file.

@@ -27,6 +27,17 @@ func (i *interner) intern(s string) string {
 	return shared
 }
 
+// internBytes is like intern, but allocates only for a text that is new.
+func (i *interner) internBytes(text []byte) string {
+	i.mu.Lock()
+	shared, ok := i.seen[string(text)]
+	i.mu.Unlock()
+	if ok {
+		return shared
+	}
+	return i.intern(string(text))
+}
+
 // parser fills a Snapshot from the output of a host's probe script. It interns or copies all strings, so that the
 // output can be garbage-collected.
 type parser struct {

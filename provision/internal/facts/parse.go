@@ -144,10 +144,10 @@ func (s *parser) files(body string) error {
 
 // contents adds link targets, digests and texts to the files that were parsed before.
 func (s *parser) contents(body string) error {
-	current, lines := "", make([]string, 0, 64) // the text file that is being read
+	current, lines := "", make([]byte, 0, 4<<10) // the text file that is being read, with a newline after each line
 	flush := func() {
 		if len(lines) > 0 {
-			s.Texts[s.intern(current)] = s.intern(strings.Join(lines, "\n"))
+			s.Texts[s.intern(current)] = s.internBytes(lines[:len(lines)-1])
 		}
 		lines = lines[:0]
 	}
@@ -166,10 +166,10 @@ func (s *parser) contents(body string) error {
 				flush()
 				current = name
 				if earlier, ok := s.Texts[name]; ok {
-					lines = append(lines, earlier)
+					lines = append(append(lines, earlier...), '\n')
 				}
 			}
-			lines = append(lines, text)
+			lines = append(append(lines, text...), '\n')
 		default: // output of sha256sum
 			name, sum, err := digest(line)
 			if err != nil {
@@ -194,9 +194,12 @@ func isText(name string) bool {
 
 // file parses a line of stat: mode (hexadecimal, with the file type), owner, size, stamp and name.
 func (s *parser) file(line string) error {
-	fields := strings.SplitN(line, " ", 5)
-	if len(fields) != 5 {
-		return fmt.Errorf("line %q", line)
+	fields := [5]string{4: line} // the last one is the rest of the line
+	for i := range 4 {
+		var ok bool
+		if fields[i], fields[4], ok = strings.Cut(fields[4], " "); !ok {
+			return fmt.Errorf("line %q", line)
+		}
 	}
 	mode, err := strconv.ParseUint(fields[0], 16, 32)
 	if err != nil {

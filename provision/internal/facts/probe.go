@@ -71,6 +71,7 @@ type Prober struct {
 	mu      sync.Mutex
 	recent  []recent
 	strings interner
+	buffers sync.Pool // of *[]byte, for the output of scripts
 }
 
 type recent struct {
@@ -78,13 +79,16 @@ type recent struct {
 	script script
 }
 
+// outputSize is enough bytes for the output of a worker's probe.
+const outputSize = 32 << 10
+
 // mostRecent is how many scripts a Prober keeps: one for masters, one for workers, and a few for hosts that need
 // another scope than the rest of their role.
 const mostRecent = 8
 
 // Probe is like the function Probe, but reuses cached scripts and strings.
 func (p *Prober) Probe(ctx context.Context, h host.Reader, s Scope) (Snapshot, error) {
-	snap, _, err := probe(ctx, h, p.script(s), len(s.Digested) > 0, &p.strings)
+	snap, _, err := p.probe(ctx, h, p.script(s))
 	return snap, err
 }
 
@@ -109,12 +113,17 @@ func (s Scope) equal(o Scope) bool {
 // ProbeAfter runs another script before the probe, with the same command, and returns its output.
 // The exit code of that script is ignored.
 func ProbeAfter(ctx context.Context, h host.Reader, s Scope, before string) (Snapshot, []byte, error) {
-	return probe(ctx, h, s.script(before), len(s.Digested) > 0, &interner{})
+	return new(Prober).probe(ctx, h, s.script(before))
 }
 
-func probe(ctx context.Context, h host.Reader, s script, digests bool, shared *interner) (Snapshot, []byte, error) {
+func (p *Prober) probe(ctx context.Context, h host.Reader, s script) (Snapshot, []byte, error) {
 	cmd := host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(s.text)}
-	if digests {
+	buffer, _ := p.buffers.Get().(*[]byte)
+	if buffer == nil {
+		buffer = new(make([]byte, 0, outputSize))
+	}
+	cmd.Buffer = *buffer
+	if len(s.scope.Digested) > 0 {
 		cmd.Limit = digestLimit
 	}
 	res, err := h.Probe(ctx, cmd)
@@ -123,8 +132,9 @@ func probe(ctx context.Context, h host.Reader, s script, digests bool, shared *i
 	}
 	var snap Snapshot
 	out, err := res.Output(marker, s.sections...)
+	p.buffers.Put(buffer) // out is a copy
 	if err == nil {
-		snap, err = parse(out, shared)
+		snap, err = parse(out, &p.strings)
 	}
 	if err != nil {
 		return Snapshot{}, nil, fmt.Errorf("%s: probe the host: %w", h.Name(), err)

@@ -161,7 +161,17 @@ func (f NoFile) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	return err
 }
 
-func modeText(m fs.FileMode) string { return fmt.Sprintf("%04o", m&0o7777) }
+func modeText(m fs.FileMode) string {
+	switch m &= 0o7777; m { // nearly all files have one of these, and share the text
+	case 0o600:
+		return "0600"
+	case 0o644:
+		return "0644"
+	case 0o755:
+		return "0755"
+	}
+	return fmt.Sprintf("%04o", m)
+}
 
 func ownerText(owner string) string {
 	if owner == "" {

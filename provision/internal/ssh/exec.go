@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -99,6 +100,7 @@ func (c *Conn) execWithTimeout(ctx context.Context, t task, moved *traffic) (hos
 	}
 	c.execs.Add(1)
 	p := newProcess(c.invoke(t.Argv), c.password, t.Stdin)
+	p.out.text = *bytes.NewBuffer(t.Buffer[:0])
 	p.hold, p.out.linePrefix, p.out.onLine = t.hold, t.linePrefix, t.onLine
 	p.moved, p.out.received, p.err.received = moved, &moved.received, &moved.received
 	done := make(chan error, 1)
