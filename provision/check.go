@@ -19,7 +19,7 @@ type CheckReport struct {
 	Unreachable map[string]error
 	// Unseen lists the parts of the cluster that could not be observed.
 	Unseen []string
-	// Waiting describes the upgrades that the inventory asks for but `drover apply` does not install.
+	// Waiting describes the upgrades and BGP passwords that the inventory asks for but `drover apply` leaves.
 	Waiting []string
 	// Run is the active drover run that holds the cluster-wide lock, or nil. Same is true if that run uses the
 	// same inventory as this check.

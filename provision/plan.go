@@ -30,7 +30,7 @@ type Plan struct {
 	Unreachable map[string]error
 	Warnings    []string
 	Unseen      []string // the warnings about parts of the cluster that could not be observed
-	Waiting     []string // the warnings about a pending upgrade
+	Waiting     []string // the warnings about a pending upgrade or change of a BGP password
 
 	found     assess.Result       // the observed state
 	proposal  *operation.Proposal // the desired state, from the operation

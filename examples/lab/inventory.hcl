@@ -53,6 +53,7 @@ kube_proxy {
 bigip "f5-a" {
   peer_address = "10.90.0.5"
   as_number    = 64512
+  password     = "only-for-the-lab" # in production: file("/etc/drover/bgp.secret")
   manage       = "ssh"
 
   ssh { # a BIG-IP's routing shell is root's
@@ -64,6 +65,7 @@ bigip "f5-a" {
 bigip "f5-b" {
   peer_address = "10.90.0.6"
   as_number    = 64513
+  password     = "only-for-the-lab" # in production: file("/etc/drover/bgp.secret")
   manage       = "ssh"
 
   ssh { # a BIG-IP's routing shell is root's

@@ -56,6 +56,11 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 	in := preflight.Inputs{
 		Cluster: k.Cluster, Facts: seen, Others: k.others(seen), Authorities: k.authorities(), Now: k.hosts.Now(),
 	}
+	for _, f5 := range k.Cluster.BigIPs {
+		if _, peers := k.State.API.Peers[f5.Name]; !peers && k.State.API.PeersErr == nil && len(k.Scope.Targets) > 0 {
+			in.NewBigIPs = append(in.NewBigIPs, f5.Name)
+		}
+	}
 	if in.Reach, err = k.hosts.reachable(ctx, seen, k.Unreachable, k.Kept.Passwords); err != nil {
 		return nil, err
 	}

@@ -55,6 +55,11 @@ func Preflight(ctx context.Context, c *inventory.Cluster, o fleet.Options) (Surv
 	for _, f := range v.Facts {
 		in.Facts[f.Host], in.Authorities[f.Host] = f, f.Authorities
 	}
+	if len(v.Unreachable) == 0 && !slices.ContainsFunc(v.Facts, func(f Facts) bool { return f.Drover.Member }) {
+		for _, f5 := range c.BigIPs {
+			in.NewBigIPs = append(in.NewBigIPs, f5.Name)
+		}
+	}
 	v.Capacity = capacityOfNew(v)
 	var err error
 	if in.Reach, err = s.reachable(ctx, in.Facts, v.Unreachable, mayHavePassword(c, v.Facts)); err == nil {
@@ -130,7 +135,9 @@ func (s surveyor) reachable(ctx context.Context, facts map[string]Facts, unreach
 			links[i].Listener = preflight.Signed
 		}
 	}
-	return reach.Test(ctx, hosts, s.Fleet.Listen, links)
+	found, err := reach.Test(ctx, hosts, s.Fleet.Listen, links)
+	s.markKnownPeers(ctx, found.Attempts)
+	return found, err
 }
 
 // SurveyHosts gathers facts in parallel from those of the named hosts that are connected.

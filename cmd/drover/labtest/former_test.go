@@ -33,7 +33,7 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 	if r := labkit.Run(t, "", "go", "-C", source, "build", "-trimpath", "-o", binary, "./cmd/drover"); r.Code != 0 {
 		t.Fatal(r)
 	}
-	c := begin(t, oddLab, shape{Masters: 1, Nodes: 1, Routers: 1})
+	c := begin(t, oddLab, shape{Masters: 1, Nodes: 1, Routers: 1, PasswordLeftOut: true})
 	if r := labkit.Run(t, "", binary, "-i", c.path(), "apply", "--auto-approve"); r.Code != 0 {
 		t.Fatal(r)
 	}

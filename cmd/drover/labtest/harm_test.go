@@ -57,7 +57,7 @@ echo precious > `+usersDir+`/in/file`)
 func (c *cluster) passwordStays(t *testing.T) {
 	given := c.shape
 	s := given
-	s.BGPPassword = ""
+	s.BGPPassword, s.PasswordLeftOut = "", true
 	c.set(t, s)
 	r := c.drover(t, "apply", "--auto-approve")
 	if r.Code != 0 || !strings.Contains(r.Stdout, "nothing to do") || !strings.Contains(r.Stderr, "BIG-IP f5-a: the inventory gives no password, and hosts' BGP sessions with it have one: it stays.") {

@@ -62,6 +62,7 @@ type shape struct {
 	// what sudo asks of them.
 	User, SudoPassword string
 	BGPPassword        string            // a file with that of all sessions, if they have one
+	PasswordLeftOut    bool              // without BGPPassword: the inventory says nothing, instead of no_password
 	Identity           string            // the key that drover logs in with; the lab's when empty
 	Install            bool              // OS packages may be installed
 	Debian13           []string          // hosts with that, sudo-rs and uutils
@@ -186,7 +187,7 @@ artifacts {
 {{end}}{{range $i, $name := .routers}}bigip "{{.}}" {
   peer_address = "{{call $.address .}}"
   as_number    = {{if $i}}64513{{else}}64512{{end}}
-  {{with $.shape.BGPPassword}}password = file("{{.}}"){{end}}
+  {{with $.shape.BGPPassword}}password = file("{{.}}"){{else}}{{if not $.shape.PasswordLeftOut}}no_password = true{{end}}{{end}}
   {{with index $.shape.Manual $name}}manage = "manual"
   wait = "{{.}}"{{else}}manage = "ssh"{{end}}
   ssh {

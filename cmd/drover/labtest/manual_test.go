@@ -23,6 +23,7 @@ func TestManualBigIP(t *testing.T) {
 		{"bootstrap", c.enteredWhileApplyWaits},
 		{"apply again", c.unverifiedAndInSync},
 		{"a neighbor is missing", c.oneNeighborByHand},
+		{"passwords", c.passwordsChange},
 	} {
 		if !t.Run(step.name, step.do) {
 			t.FailNow()

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,6 +13,10 @@ import (
 // What people can copy into their inventory is valid. What has a cluster block is an
 // inventory as it stands; the rest is a part of one.
 func TestDocumentedInventories(t *testing.T) {
+	secret := filepath.Join(t.TempDir(), "bgp.secret") // stands in for the reader's file
+	if err := os.WriteFile(secret, []byte("s3cret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	seen := 0
 	for _, d := range documents(t) {
 		for _, f := range d.fences {
@@ -20,7 +25,7 @@ func TestDocumentedInventories(t *testing.T) {
 			}
 			seen++
 			// The lines before make the places in messages those in the document.
-			text := strings.Repeat("\n", f.line-1) + f.code
+			text := strings.Repeat("\n", f.line-1) + strings.ReplaceAll(f.code, "/etc/drover/bgp.secret", secret)
 			name := filepath.Join(t.TempDir(), "page.hcl")
 			o := inventory.Options{Instead: map[string][]byte{name: []byte(text)}}
 			var c *inventory.Cluster

@@ -25,7 +25,7 @@ type Result struct {
 
 	Warnings []string
 	Unseen   []string // the warnings about parts of the cluster that could not be observed
-	Waiting  []string // the warnings about a pending upgrade
+	Waiting  []string // the warnings about a pending upgrade or change of a BGP password
 
 	// Refusals are the reasons why drover would not change the cluster. They and CannotPlan are set only with
 	// Request.Inspect; otherwise they are returned as errors.

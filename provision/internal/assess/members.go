@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
@@ -39,6 +40,7 @@ func (a *assessor) discoverMembers() error {
 	bigips, kept := undeclaredPeerings(a.Cluster, state.API.Peers)
 	a.Kept = unlistedMembers(a.Cluster, state.Members, state.Probes, state.API.NodesErr != nil)
 	a.Kept.Passwords = kept
+	a.keepPasswords()
 	a.Kept.Members = a.staying(a.Kept.Members)
 	// Known has the address of every member, including those being removed.
 	for _, m := range state.Members {
@@ -64,16 +66,33 @@ func (a *assessor) discoverMembers() error {
 	return a.findJoiningMasters()
 }
 
+// keepPasswords records the BGP passwords that the inventory changes. Only `drover bgp password` changes them.
+func (a *assessor) keepPasswords() {
+	a.Kept.PasswordsUnread = a.State.API.PeersErr != nil && len(a.Cluster.BigIPs) > 0
+	for _, f5 := range a.Cluster.BigIPs {
+		have := a.State.API.Peers[f5.Name]
+		if have.Differs {
+			a.Kept.Waiting = append(a.Kept.Waiting, f5.Name)
+		}
+		if have.Differs && have.Signed {
+			a.Kept.Passwords = append(slices.Clone(a.Kept.Passwords), f5.Name)
+		}
+	}
+	if len(a.Kept.Waiting) > 0 && a.Scope.Changes() {
+		waits := fmt.Sprintf("a change of the BGP password of %s waits: `drover bgp password` makes it, one BIG-IP after the other", strings.Join(a.Kept.Waiting, ", "))
+		a.Waiting, a.Warnings = append(a.Waiting, waits), append(a.Warnings, waits)
+	}
+}
+
 // undeclaredPeerings returns the BIG-IPs that Calico peers with but the inventory omits, and those whose
-// sessions have a password that the inventory does not mention. peers says for each BIG-IP whether its
-// sessions have a password.
-func undeclaredPeerings(c *inventory.Cluster, peers map[string]bool) (unlisted, withPassword []string) {
+// sessions have a password that the inventory does not mention. peers has the BIG-IPs that Calico peers with.
+func undeclaredPeerings(c *inventory.Cluster, peers map[string]calico.Peering) (unlisted, withPassword []string) {
 	for _, name := range slices.Sorted(maps.Keys(peers)) {
 		f5, named := c.BigIP(name)
 		switch {
 		case !named:
 			unlisted = append(unlisted, name)
-		case peers[name] && !f5.Password.IsSet() && !f5.NoPassword:
+		case peers[name].Signed && !f5.Password.IsSet() && !f5.NoPassword:
 			withPassword = append(withPassword, name)
 		}
 	}

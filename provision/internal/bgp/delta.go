@@ -142,12 +142,16 @@ func password(have running, want Peering) []string {
 	key := []string{"neighbor", want.Group(), "password"}
 	rest, ok := have.values(key...)
 	switch {
+	case want.OnlyNew && have.known[want.Group()]:
+		return nil
 	case ok && want.NoPassword:
 		return []string{"no " + strings.Join(key, " ")}
 	case !want.Password.IsSet():
 		return nil
 	case ok && (have.encrypted || len(rest) != 1): // the existing password cannot be compared
-		return nil
+		if !want.Replace {
+			return nil
+		}
 	case ok && rest[0] == want.Password.Reveal():
 		return nil
 	case !want.Reveal:

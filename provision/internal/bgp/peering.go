@@ -47,6 +47,10 @@ type liveState struct {
 type Auth struct {
 	Password   inventory.Secret
 	NoPassword bool // remove the password; otherwise an existing one stays
+	// Replace enters the password even if the BIG-IP has one that cannot be compared, because it is shown encrypted.
+	Replace bool
+	// OnlyNew applies Password and NoPassword only to a peer-group that does not exist yet.
+	OnlyNew bool
 	// Reveal includes the password in the configuration. Otherwise there is a comment in its place,
 	// which changes nothing when it is pasted.
 	Reveal bool

@@ -50,11 +50,13 @@ func NetworkOf(c *inventory.Cluster) Network {
 		n.RouteReflectors = c.Calico.RouteReflectors
 	}
 	for _, b := range c.BigIPs {
-		n.Peers = append(n.Peers, Peer{
-			Name: b.Name, Address: b.PeerAddress, ASNumber: b.ASNumber, Accept: b.Accept, Password: b.Password,
-		})
+		n.Peers = append(n.Peers, peerOf(b))
 	}
 	return n
+}
+
+func peerOf(b inventory.BigIP) Peer {
+	return Peer{Name: b.Name, Address: b.PeerAddress, ASNumber: b.ASNumber, Accept: b.Accept, Password: b.Password}
 }
 
 // check returns an error for settings that Calico does not support. The inventory has already

@@ -27,18 +27,18 @@ func Objects(n Network) ([]*unstructured.Unstructured, error) {
 	if err := n.check(); err != nil {
 		return nil, err
 	}
-	out := passwordAccess(n)
+	out := PasswordAccess()
 	add := func(objs ...*unstructured.Unstructured) { out = append(out, objs...) }
 	add(ipam(n), pool(n))
 	if len(n.RouteReflectors) == 0 {
-		add(bgp(n))
+		add(Configuration(n))
 	}
 	for _, p := range n.Peers {
 		add(filter(n, p), peer(p))
 	}
 	if len(n.RouteReflectors) > 0 {
 		// The mesh is only disabled after the sessions that replace it exist.
-		add(reflectors(n), bgp(n))
+		add(reflectors(n), Configuration(n))
 	}
 	return out, nil
 }
@@ -66,17 +66,21 @@ func ipam(n Network) *unstructured.Unstructured {
 	return obj
 }
 
-// bgp returns the BGPConfiguration. It makes nodes announce the service network, and enables the full mesh unless
-// there are route reflectors.
-func bgp(n Network) *unstructured.Unstructured {
+// Configuration returns the BGPConfiguration. It makes nodes announce the service network, and enables the full mesh,
+// with a password, unless there are route reflectors.
+func Configuration(n Network) *unstructured.Unstructured {
 	as := numorstring.ASNumber(n.ASNumber)
 	mesh := len(n.RouteReflectors) == 0
-	return custom(v3.KindBGPConfiguration, "default", v3.BGPConfigurationSpec{
+	spec := v3.BGPConfigurationSpec{
 		ASNumber:              &as,
 		NodeToNodeMeshEnabled: &mesh,
 		LogSeverityScreen:     "Info",
 		ServiceClusterIPs:     []v3.ServiceClusterIPBlock{{CIDR: n.ServiceCIDR.String()}},
-	})
+	}
+	if mesh {
+		spec.NodeMeshPassword = passwordIn(MeshSecretName, MeshKey)
+	}
+	return custom(v3.KindBGPConfiguration, "default", spec)
 }
 
 // custom returns a custom resource of the group crd.projectcalico.org, labeled as drover's. spec is the spec type

@@ -8,9 +8,10 @@ import (
 
 	v3 "github.com/projectcalico/api/pkg/apis/projectcalico/v3"
 	"github.com/projectcalico/api/pkg/lib/numorstring"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/droverctl/drover/inventory"
 )
 
 // A Node with the annotation RouteReflectorAnnotation and the value [RouteReflectorCluster] is a
@@ -42,6 +43,9 @@ func BigIPOf(peer *unstructured.Unstructured) string {
 	return name
 }
 
+// PeerOf returns the BGPPeer of a BIG-IP.
+func PeerOf(f5 inventory.BigIP) *unstructured.Unstructured { return peer(peerOf(f5)) }
+
 // peer returns the BGPPeer that gives every host a session with one BIG-IP. Masters are included, because pods run
 // there as well. Without a node selector it applies to every node, so that a host is reachable as soon as its Node
 // exists.
@@ -53,10 +57,7 @@ func peer(p Peer) *unstructured.Unstructured {
 		Filters:       []string{PeerName(p.Name)},
 	}
 	if p.Password.IsSet() {
-		spec.Password = &v3.BGPPassword{SecretKeyRef: &corev1.SecretKeySelector{
-			LocalObjectReference: corev1.LocalObjectReference{Name: SecretName},
-			Key:                  p.Name,
-		}}
+		spec.Password = passwordIn(SecretName, p.Name)
 	}
 	return custom(v3.KindBGPPeer, PeerName(p.Name), spec)
 }

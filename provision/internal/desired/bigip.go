@@ -119,34 +119,38 @@ func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 			return plan.State{"configuration": bgp.Describe(lines)}, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
-			shell, err := w.Host(f5.Name)
-			if err != nil {
-				return err
-			}
-			now, err := facts.RoutingShell(ctx, shell)
-			if err != nil {
-				return err
-			}
-			full := peering
-			full.Reveal, full.UID = true, b.Bundle.UID() // Reveal: include the real BGP password
-			lines, err := missingConfig(now, full)
-			if err != nil {
-				return err
-			}
-			// Do not send the password if sudo would log it, unless the inventory waives that check.
-			if _, waived := b.Cluster.Preflight.Waiver("sudo-logs", f5.Name); f5.SSH.Become == inventory.BecomeSudo && f5.Password.IsSet() && !waived {
-				if err := survey.Unlogged(ctx, shell, "would have to be sent the BGP password"); err != nil {
-					return err
-				}
-			}
-			// Pass the lines on stdin rather than as arguments, because one may contain the BGP password.
-			_, err = shell.Run(ctx, host.Cmd{
-				Argv: []string{"imish", "-r", "0"}, Stdin: strings.NewReader(strings.Join(bgp.Paste(lines), "\n") + "\n"),
-				Hide: []string{f5.Password.Reveal()},
-			})
-			return err
+			return b.configure(ctx, w, f5, peering)
 		},
 	}
+}
+
+// configure enters the lines that a BIG-IP lacks for a peering.
+func (in Inputs) configure(ctx context.Context, w resource.Env, f5 inventory.BigIP, peering bgp.Peering) error {
+	shell, err := w.Host(f5.Name)
+	if err != nil {
+		return err
+	}
+	now, err := facts.RoutingShell(ctx, shell)
+	if err != nil {
+		return err
+	}
+	peering.Reveal, peering.UID = true, in.Bundle.UID() // Reveal: include the real BGP password
+	lines, err := missingConfig(now, peering)
+	if err != nil {
+		return err
+	}
+	// Do not send the password if sudo would log it, unless the inventory waives that check.
+	if _, waived := in.Cluster.Preflight.Waiver("sudo-logs", f5.Name); f5.SSH.Become == inventory.BecomeSudo && f5.Password.IsSet() && !waived {
+		if err := survey.Unlogged(ctx, shell, "would have to be sent the BGP password"); err != nil {
+			return err
+		}
+	}
+	// Pass the lines on stdin rather than as arguments, because one may contain the BGP password.
+	_, err = shell.Run(ctx, host.Cmd{
+		Argv: []string{"imish", "-r", "0"}, Stdin: strings.NewReader(strings.Join(bgp.Paste(lines), "\n") + "\n"),
+		Hide: []string{f5.Password.Reveal()},
+	})
+	return err
 }
 
 // missingConfig returns the lines that are missing in the configuration of a BIG-IP.

@@ -37,7 +37,6 @@ type builder struct {
 	versions map[string]string
 	// the objects of Calico's release, and those that configure it
 	release, network []*unstructured.Unstructured
-	passwords        *unstructured.Unstructured // of BGP sessions, also part of network; nil if there are none
 }
 
 func newBuilder(in Inputs) *builder {

@@ -2,6 +2,7 @@ package desired
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
@@ -18,12 +19,18 @@ type Kept struct {
 	Known []netip.Addr
 	// Passwords names the BIG-IPs whose BGP sessions have a password that the inventory does not contain.
 	Passwords []string
+	// Waiting names the BIG-IPs whose password the inventory changes. That is left to `drover bgp password`.
+	Waiting []string
+	// PasswordsUnread means that the cluster's passwords could not be read, so that any may be waiting.
+	PasswordsUnread bool
 	// Unknown means that the cluster did not answer, so that there may be other members.
 	Unknown bool
 }
 
-// Empty reports whether all members are in the inventory.
-func (k Kept) Empty() bool { return len(k.Members) == 0 && !k.Unknown }
+// Empty reports whether all members are in the inventory, and no change of a password waits.
+func (k Kept) Empty() bool {
+	return len(k.Members)+len(k.Waiting) == 0 && !k.Unknown && !k.PasswordsUnread
+}
 
 // Backends returns the API servers for each host's local load balancer: the masters of the inventory, and the kept
 // ones.
@@ -44,6 +51,10 @@ func (k Kept) Backends(c *inventory.Cluster) []manifests.Backend {
 func (k Kept) Peering(c *inventory.Cluster, f5 inventory.BigIP) bgp.Peering {
 	p := bgp.New(c, f5)
 	p.Keep, p.Known = k.Unknown, k.Known // Keep: remove no neighbor, since the member list may be incomplete
+	p.OnlyNew = k.PasswordsUnread
+	if slices.Contains(k.Waiting, f5.Name) {
+		p.Auth = bgp.Auth{}
+	}
 	for _, m := range k.Members {
 		if notInInventory(c, m) {
 			p.Neighbors = append(p.Neighbors, bgp.Neighbor{Name: m.Name, Address: m.Address, Services: !m.Master, Kept: true})

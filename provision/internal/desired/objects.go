@@ -8,7 +8,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/calico"
@@ -45,8 +44,8 @@ func (b *builder) objects() error {
 	return nil
 }
 
-// calico prepares Calico's objects: b.release from its release manifest, and b.network, which configures it. If
-// there is a Secret with BGP passwords, it is both b.passwords and part of b.network.
+// calico prepares Calico's objects: b.release from its release manifest, and b.network, which configures it and
+// has the Secrets with BGP passwords.
 func (b *builder) calico() (err error) {
 	image := func(ref string) string { return b.Lock.Image(b.Cluster, ref) }
 	if b.release, err = b.Rendered.calico(b.CalicoManifest, calico.Options{Endpoint: b.Cluster.API.Endpoint, Image: image}); err != nil {
@@ -60,9 +59,11 @@ func (b *builder) calico() (err error) {
 	if err != nil {
 		return fmt.Errorf("calico: %w", err)
 	}
-	if b.passwords = secret; secret != nil {
-		b.network = append([]*unstructured.Unstructured{secret}, b.network...)
+	secrets := []*unstructured.Unstructured{meshSecret(NewMeshPassword())}
+	if secret != nil {
+		secrets = append(secrets, secret)
 	}
+	b.network = append(secrets, b.network...)
 	return nil
 }
 
@@ -89,7 +90,7 @@ func (b *builder) apply(objs []manifests.Object, needs []plan.ID) []plan.ID {
 }
 
 // applyAll adds objects and returns their IDs. Some get a Complete hook, which preserves parts of the live object:
-// BGP passwords that the inventory omits, and pod settings whose change would only cause restarts.
+// the passwords of BGP sessions that exist, and pod settings whose change would only cause restarts.
 func (b *builder) applyAll(objs []*unstructured.Unstructured, needs []plan.ID) []plan.ID {
 	var out []plan.ID
 	for _, o := range objs {
@@ -97,20 +98,24 @@ func (b *builder) applyAll(objs []*unstructured.Unstructured, needs []plan.ID) [
 		// If the run is limited to some hosts (b.Only), leave existing Calico and CoreDNS workloads and the rest of
 		// Calico's release as they are: a change would affect the other hosts too.
 		r.Leave = b.Only != nil && (slices.Contains(b.release, o) || slices.Contains(workloads(), kube.KeyOf(o)))
-		switch {
-		case o.GetKind() == "BGPConfiguration":
-			r = afterReflectors(r, b.Inputs)
-		case o == b.passwords:
-			r.Complete = func(ctx context.Context, api *kube.Client, secret *unstructured.Unstructured) (*unstructured.Unstructured, error) {
-				return withKeptPasswords(ctx, api, secret, b.Cluster.BigIPs)
-			}
-		case b.lacksPassword(o):
-			r.Complete = func(ctx context.Context, api *kube.Client, peer *unstructured.Unstructured) (*unstructured.Unstructured, error) {
-				return withKeptPassword(ctx, api, peer)
-			}
+		var keep func(context.Context, getter, *unstructured.Unstructured) (*unstructured.Unstructured, error)
+		switch kind := o.GetKind(); {
+		case kind == "BGPConfiguration":
+			r, keep = afterReflectors(afterPasswords(r, b.network), b.Inputs), withKeptMeshPassword
+		case kind == calico.PeerKind().Kind && calico.BigIPOf(o) != "":
+			r, keep = afterPasswords(r, b.network), withKeptPassword
+		case kind == "Secret" && o.GetName() == calico.SecretName:
+			keep = withKeptPasswords
+		case kind == "Secret" && o.GetName() == calico.MeshSecretName:
+			keep = withKeptMeshSecret
 		case slices.Contains(workloads(), kube.KeyOf(o)):
 			r.Complete = func(ctx context.Context, api *kube.Client, set *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 				return keepRunning(ctx, api, set)
+			}
+		}
+		if keep != nil {
+			r.Complete = func(ctx context.Context, api *kube.Client, obj *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+				return keep(ctx, api, obj)
 			}
 		}
 		out = append(out, b.add(r).ID)
@@ -118,12 +123,15 @@ func (b *builder) applyAll(objs []*unstructured.Unstructured, needs []plan.ID) [
 	return out
 }
 
-// lacksPassword reports whether an object is the BGPPeer of a BIG-IP without a password setting in
-// the inventory.
-func (b *builder) lacksPassword(o *unstructured.Unstructured) bool {
-	return o.GroupVersionKind().GroupKind() == calico.PeerKind() && slices.ContainsFunc(b.Cluster.BigIPs, func(f5 inventory.BigIP) bool {
-		return calico.PeerName(f5.Name) == o.GetName() && !f5.Password.IsSet() && !f5.NoPassword
-	})
+// afterPasswords makes an object that has a password wait until Calico can read that. Otherwise its sessions would
+// start without one, and restart.
+func afterPasswords(r resource.Object, network []*unstructured.Unstructured) resource.Object {
+	for _, o := range network {
+		if calico.HasPassword(r.Object) && slices.Contains([]string{"Secret", "Role", "RoleBinding"}, o.GetKind()) {
+			r.Needs = append(slices.Clone(r.Needs), resource.ObjectID(o))
+		}
+	}
+	return r
 }
 
 // workloads returns the workloads that drover runs in the cluster.

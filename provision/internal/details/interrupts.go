@@ -41,6 +41,10 @@ func interrupts(c *plan.Change, cluster *inventory.Cluster, masters int) string 
 		return byRestart(name, masters)
 	case kind == "object":
 		return byObject(name, c.Before["fields"], cluster.BigIPs)
+	case kind == "bgp-password" && name == calico.MeshSecretName:
+		return "the BGP sessions between the hosts, and traffic between their pods"
+	case kind == "bgp-password":
+		return allSessionsOf + name
 	case kind == "bgp" && name == "neighbors":
 		return byBigIP(c)
 	case kind == "node" && evicts(c.Before["fields"]):

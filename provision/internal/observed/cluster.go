@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/cluster"
@@ -61,8 +59,8 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 			c.API.Nodes, c.API.NodesErr = snapshot.NodeStates(ctx)
 		}
 	})
-	if c.want.Targets != nil {
-		asked.Go(func() { c.API.Peers, c.API.PeersErr = peers(ctx, snapshot) })
+	if c.want.Targets != nil || len(c.Cluster.BigIPs) > 0 {
+		asked.Go(func() { c.API.Peers, c.API.PeersErr = peers(ctx, snapshot, c.Cluster) })
 	}
 	var members []cluster.Member
 	members, c.Etcd.Err = access.EtcdMembers(ctx)
@@ -91,18 +89,18 @@ func (c *collector) recordedMasters() []string {
 	return names
 }
 
-// peers maps each BIG-IP for which drover created a Calico BGPPeer to whether it has a BGP password.
-func peers(ctx context.Context, a *cluster.Client) (map[string]bool, error) {
+// peers maps each BIG-IP for which drover created a Calico BGPPeer to the state of its BGP password.
+func peers(ctx context.Context, a *cluster.Client, c *inventory.Cluster) (map[string]calico.Peering, error) {
 	api, err := a.API(ctx)
 	if err != nil {
 		return nil, err
 	}
 	list, err := api.List(ctx, calico.PeerKind())
-	found := map[string]bool{}
+	found := map[string]calico.Peering{}
 	for i := range list {
-		if name := calico.BigIPOf(&list[i]); name != "" {
-			_, password, _ := unstructured.NestedMap(list[i].Object, calico.PasswordField()...)
-			found[name] = found[name] || password
+		if name := calico.BigIPOf(&list[i]); name != "" && err == nil {
+			f5, _ := c.BigIP(name) // one that the inventory omits has no password there
+			found[name], err = calico.Compare(ctx, api, &list[i], f5)
 		}
 	}
 	return found, err

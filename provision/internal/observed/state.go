@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
@@ -55,9 +56,9 @@ type API struct {
 	// Load holds the cluster's pods and nodes, unless LoadErr is set. It is read only if pods will be evicted.
 	Load    kube.Load
 	LoadErr error
-	// Peers maps each BIG-IP for which drover created a Calico BGPPeer to whether it has a BGP password. It is
-	// read only if hosts may join.
-	Peers    map[string]bool
+	// Peers maps each BIG-IP for which drover created a Calico BGPPeer to the state of its BGP password. It is
+	// read if hosts may join, or if the inventory has a BIG-IP.
+	Peers    map[string]calico.Peering
 	PeersErr error
 	// Workloads are the user workloads that a reset would stop, unless WorkloadsErr is set.
 	Workloads    []kube.Workload

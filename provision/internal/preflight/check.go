@@ -23,7 +23,9 @@ type Inputs struct {
 	Puppet map[string]Puppet
 	// Authorities holds the cluster's CAs, by the host that stores them.
 	Authorities map[string][]pki.Description
-	Now         time.Time
+	// NewBigIPs names the BIG-IPs with which the cluster is known to have no sessions yet.
+	NewBigIPs []string
+	Now       time.Time
 }
 
 // Identity holds the values that must be unique to a host.
@@ -82,6 +84,7 @@ var checks = []struct {
 	{"foreign-cni", each(foreignCNI)},
 	{"puppet-managed", puppetManaged},
 	{"ca-ends", caExpiry},
+	{"bgp-password", bgpPassword},
 }
 
 // each turns a check of one host into a check of all hosts.

@@ -124,7 +124,7 @@ func (w *world) check() diag.Problems {
 		}
 		reach.Attempts = append(reach.Attempts, a)
 	}
-	return Check(Inputs{Cluster: w.c, Facts: w.f, Authorities: w.a, Puppet: w.p, Reach: reach, Now: today()})
+	return Check(Inputs{Cluster: w.c, Facts: w.f, Authorities: w.a, Puppet: w.p, Reach: reach, NewBigIPs: []string{"new"}, Now: today()})
 }
 
 // bigIP adds one.

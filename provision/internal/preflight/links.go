@@ -32,6 +32,8 @@ const (
 	Peer         Listener = "peer" // a BIG-IP, which may refuse hosts that are not its neighbors yet
 	// Signed is a BIG-IP with a BGP password. It silently drops unsigned packets from its neighbors, like a firewall.
 	Signed Listener = "signed"
+	// KnowsSource is BIRD on a host that has the source as a peer. With a password it drops unsigned packets too.
+	KnowsSource Listener = "knows the source"
 )
 
 // fullMesh is the largest number of joining hosts for which all pairs are tested. Pairs grow quadratically, so above it a joining

@@ -47,6 +47,7 @@ func portUnreachable(r checkInput) diag.Problems {
 		host, bigIP string
 		at          netip.AddrPort
 		outcome     Outcome
+		known       bool
 	}
 	from := map[end][]Attempt{}
 	var ends []end
@@ -57,7 +58,7 @@ func portUnreachable(r checkInput) diag.Problems {
 		if a.Outcome == Connected || toBigIP && a.Outcome == Refused {
 			continue
 		}
-		e := end{host: a.To, at: a.At, outcome: a.Outcome}
+		e := end{host: a.To, at: a.At, outcome: a.Outcome, known: a.Listener == KnowsSource}
 		if toBigIP {
 			e.host, e.bigIP = a.From, a.To
 		}
@@ -102,6 +103,11 @@ func hostPortProblem(from []Attempt) diag.Problem {
 	if a.Outcome == Refused && a.Listener == Unknown { // the port may just not be open yet
 		p.Severity = diag.Warning
 		p.Summary += ", so nothing listens there, or a firewall rejects it"
+	}
+	if a.Listener == KnowsSource {
+		p.Severity = diag.Warning
+		p.Summary += ", which proves nothing: Calico there has them as peers already, and ignores connections without the BGP password"
+		p.Fix = "nothing, unless the sessions stay down; then " + p.Fix
 	}
 	return p
 }

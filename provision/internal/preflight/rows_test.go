@@ -149,6 +149,17 @@ func rows(nginx survey.Listener) map[string]row {
 			want:   []string{"FAIL ca-ends m1: the CA etcd-ca expired on 2026-11-30. Certificates that it signed are no longer accepted."},
 		},
 
+		"a new BIG-IP without a word on its password": {
+			change: func(w *world) { w.bigIP(inventory.ManageManual); w.c.BigIPs[0].Name = "new" },
+			want:   []string{"FAIL bgp-password new: its BGP sessions would have no password, so any machine with a host's address could announce routes to it"},
+		},
+		"a new BIG-IP that is to have no password": {
+			change: func(w *world) {
+				w.bigIP(inventory.ManageManual)
+				w.c.BigIPs[0].Name, w.c.BigIPs[0].NoPassword = "new", true
+			},
+		},
+
 		"swap": {
 			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.Swap = 1 << 10 }) },
 			want:   []string{"FAIL swap-on n1: 1 KiB of swap are on, with which the kubelet refuses to start"},

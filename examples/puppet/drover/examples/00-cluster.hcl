@@ -19,4 +19,5 @@ ssh {
 bigip "f5-a" {
   peer_address = "10.90.0.5"
   as_number    = 64512
+  no_password  = true # or password = file("/etc/drover/bgp.secret")
 }
