@@ -137,6 +137,63 @@ func TestUpgradeToABrokenRelease(t *testing.T) {
 	inSync(t, f)
 }
 
+// runc and the CNI plugins have no unit. They go back together with a new containerd that does not run.
+func TestUpgradeToABrokenContainerd(t *testing.T) {
+	t.Parallel()
+	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
+	was := links(f.Host("kube-node-1"))
+	newer(t, f)
+	f.BrokenRelease = "containerd 2.2.99"
+	says(t, said(t, f, 1, "upgrade", "--auto-approve"), fmt.Sprintf("it runs containerd %s, runc %s, cni-plugins %s again, as before",
+		was["containerd/current"], was["runc/current"], was["cni-plugins/current"]))
+	for _, h := range f.Hosts {
+		has := links(h)
+		for _, program := range []string{"containerd", "runc", "cni-plugins"} {
+			if has[program+"/current"] != was[program+"/current"] || has[program+"/previous"] != "" {
+				t.Errorf("%s on %s is not as before: %v", program, h.Name, has)
+			}
+		}
+	}
+	order := restarts(f)
+	said(t, f, 0, "apply", "--auto-approve")
+	if got := order(); len(got) > 0 {
+		t.Errorf("an apply after it restarts %q", got)
+	}
+}
+
+// Without a new containerd, new versions of runc and the CNI plugins restart nothing, and are final at once.
+func TestUpgradeOfRuncAlone(t *testing.T) {
+	t.Parallel()
+	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
+	f.Settings = "runc { version = \"1.3.99\" }\ncni { version = \"1.9.99\" }\n"
+	kubernetes(t, f, "1.37.2")
+	order := restarts(f)
+	said(t, f, 0, "upgrade", "--auto-approve")
+	if has := links(f.Host("kube-node-1")); len(order()) > 0 || has["runc/current"] != "1.3.99" || has["runc/previous"]+has["cni-plugins/previous"] != "" {
+		t.Errorf("it restarted %q, and left %v", order(), has)
+	}
+	inSync(t, f)
+}
+
+// An upgrade may end after it has switched runc, and before it switches containerd. An apply finishes that, so that
+// no later failure of containerd switches runc to a version of long ago.
+func TestApplyAfterRuncWasSwitched(t *testing.T) {
+	t.Parallel()
+	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
+	node := f.Host("kube-node-1")
+	node.Machine.Edit(func(s *hosttest.State) {
+		previous := s.Files["/opt/drover/runc/current"]
+		previous.Target = "1.3.0"
+		s.Files["/opt/drover/runc/previous"] = previous
+	})
+	order := restarts(f)
+	says(t, said(t, f, 0, "apply", "--auto-approve"), "its upgrade is unfinished")
+	if has := links(node); has["runc/previous"] != "" || !slices.Equal(order(), []string{"kube-node-1 containerd"}) {
+		t.Errorf("it restarted %q, and left %v", order(), has)
+	}
+	inSync(t, f)
+}
+
 // When an upgrade was killed while a release that does not run was tried, an apply brings the host back as well.
 func TestApplyAfterAKilledUpgrade(t *testing.T) {
 	t.Parallel()

@@ -27,11 +27,22 @@ func (b *builder) releases(h inventory.Host, from []artifact.Release, components
 		// Install the new version next to the one in use first, so that the second resource only switches over.
 		if b.replaces(h, r) {
 			staged := b.add(resource.Release{Artifact: a})
-			a.Staged, a.Needs = true, []plan.ID{staged.ID}
+			a.Staged, a.Needs, a.Final = true, []plan.ID{staged.ID}, !b.mayGoBack(h, r.Component)
 		}
 		items = append(items, b.add(a))
 	}
 	return items
+}
+
+// mayGoBack reports whether a unit is restarted after a component's upgrade, and switches it back on failure. runc
+// and the CNI plugins have no unit. They go back with containerd, if that is upgraded as well.
+func (b *builder) mayGoBack(h inventory.Host, component string) bool {
+	if component != "runc" && component != "cni-plugins" {
+		return true
+	}
+	return slices.ContainsFunc(artifact.NodeReleases(b.Cluster), func(r artifact.Release) bool {
+		return r.Component == "containerd" && b.replaces(h, r)
+	})
 }
 
 // wantedRelease returns the release to install on a host, and its digest. Unless this run is an upgrade, a host

@@ -39,8 +39,10 @@ type Artifact struct {
 	// Staged means that a Release has installed the file next to the version in use, so that Apply only
 	// switches to it.
 	Staged bool
-	Needs  []plan.ID   // resources that must be in place first
-	At     *diag.Range // the place in the inventory that asks for the component
+	// Final means that no unit is restarted to try a Staged version, so that it is never switched back.
+	Final bool
+	Needs []plan.ID   // resources that must be in place first
+	At    *diag.Range // the place in the inventory that asks for the component
 }
 
 // ArtifactID returns the ID of a component on a host.

@@ -95,9 +95,10 @@ func (u Unit) Item() plan.Item {
 	}}
 }
 
-// Scope returns what must be read from the host for Observe: the unit's state and its file in StartedDir.
+// Scope returns what must be read from the host for Observe: the unit's state, its file in StartedDir and, in an
+// upgrade, the links to the previous versions of its helpers.
 func (u Unit) Scope() facts.Scope {
-	return facts.Scope{Units: []string{u.Name}, Paths: []string{u.startedFile()}}
+	return facts.Scope{Units: []string{u.Name}, Paths: append(rollback{u}.helperLinks(), u.startedFile())}
 }
 
 func (u Unit) startedFile() string { return under(StartedDir, u.Name+".drover") }
@@ -126,6 +127,8 @@ func (u Unit) Observe(_ context.Context, seen Observation) (plan.State, error) {
 		s["active"] = active + ", but its unit file has changed since"
 	case have.Proxy && u.Verb == "": // a reload does not change the environment
 		s["active"] = active + ", but with a proxy that is no longer configured"
+	case slices.ContainsFunc(rollback{u}.helperLinks(), func(path string) bool { return snap.Files[path].Link != "" }):
+		s["active"] = active + ", but its upgrade is unfinished"
 	}
 	if s["inputs"] == "" || strings.HasPrefix(s["inputs"], begunPrefix) {
 		s["inputs"] = "unknown"

@@ -3,6 +3,7 @@ package resource
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +14,8 @@ import (
 // This file upgrades programs and rolls them back. An upgrade first unpacks all new releases next to the
 // versions in use. Then, host by host, it repoints a program's "current" symlink and restarts its unit. A
 // "previous" symlink points to the old version until the new one has run successfully. If the unit fails with
-// the new version, the program is switched back.
+// the new version, the program is switched back. So are its helpers: programs without a unit of their own that
+// it executes, such as runc for containerd. They are the artifacts among the unit's Needs.
 
 // Release is a new version of an Artifact that is staged: unpacked on the host, but not yet in use.
 type Release struct{ Artifact }
@@ -73,11 +75,11 @@ done`, host.Quote(r.Version))
 }
 
 // switchScript returns the script that points "current" to a staged version and "previous" to the old one. An
-// existing "previous" from an interrupted upgrade is kept, because it is the last version known to work. runc
-// and the CNI plugins get no "previous": they have no unit, and are executed anew for each container.
+// existing "previous" from an interrupted upgrade is kept, because it is the last version known to work.
+// A Final version gets none, because no unit would delete it.
 func (a Artifact) switchScript() string {
 	remember := "if [ ! -e previous ]; then\n" + link("previous", `"$was"`) + "\nfi"
-	if a.Component == "runc" || a.Component == "cni-plugins" {
+	if a.Final {
 		remember = ""
 	}
 	return fmt.Sprintf(`# drover switch
@@ -93,9 +95,14 @@ was=$(readlink current)
 `, host.Quote(a.dir()), host.Quote(a.Version), a.SHA256, remember, link("current", host.Quote(a.Version)))
 }
 
-// programs returns the components among the inputs of a unit.
-func (u Unit) programs() (names []string) {
-	for _, id := range u.WithDigest().inputs.ids {
+// programs returns the components among the inputs of a unit, and then its helpers.
+func (u Unit) programs() []string {
+	return append(components(u.WithDigest().inputs.ids), components(u.Needs)...)
+}
+
+// components returns the names of the components whose artifacts are among ids.
+func components(ids []plan.ID) (names []string) {
+	for _, id := range ids {
 		if name, ok := strings.CutPrefix(id.What(), "artifact:"); ok {
 			names = append(names, name)
 		}
@@ -114,6 +121,18 @@ func (u Unit) mayGoBack(a plan.Action) bool {
 
 // rollback manages the previous versions of the programs of an upgraded unit.
 type rollback struct{ Unit }
+
+// helperLinks returns the paths of the "previous" links that the unit's helpers may have. Helpers are no inputs of
+// the unit, so only such a link shows that it has yet to run with them.
+func (r rollback) helperLinks() (paths []string) {
+	if !r.Upgraded {
+		return nil
+	}
+	for _, name := range components(r.Needs) {
+		paths = append(paths, under(OptDir, name, "previous"))
+	}
+	return paths
+}
 
 // keep makes the upgrade final: it deletes the "previous" links after the unit has run with the new versions.
 func (r rollback) keep(ctx context.Context, w Env) error {
@@ -159,7 +178,11 @@ func (r rollback) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.
 		ready = r.Ready(ctx, w, c.Action)
 	}
 	res, err := h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(wrapScript(r.switchBackScript())), Limit: time.Minute})
-	versions = strings.Join(strings.Fields(string(res.Stdout)), " ")
+	var programs []string
+	for nameAndVersion := range slices.Chunk(strings.Fields(string(res.Stdout)), 2) {
+		programs = append(programs, strings.Join(nameAndVersion, " "))
+	}
+	versions = strings.Join(programs, ", ")
 	if err != nil || versions == "" {
 		return versions, err
 	}
