@@ -158,7 +158,7 @@ func (s surveyor) loadOf(ctx context.Context, facts []Facts) (*kube.Load, error)
 func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 	// Running and RunningOn sum the pods' requests without DaemonSets, in total and by host. HeldOn includes them.
 	in.Running = amount(load.Asked())
-	placed, rules := load.Placed(), load.Rules()
+	placed := load.Placed()
 	in.Pods = placed.Workloads
 	if len(placed.Loose) > 0 {
 		warnings = append(warnings, "the placement ignores the required affinities of these workloads: "+
@@ -173,7 +173,13 @@ func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 		in.HeldOn[name] = *amount(a)
 	}
 	var silent []string // inventory hosts whose kubelet sends no heartbeats
-	for name, r := range load.Rooms() {
+	rooms := load.Rooms()
+	for i := range placed.Nodes {
+		name := placed.Nodes[i].Name
+		r, reported := rooms[name]
+		if !reported {
+			continue
+		}
 		f := in.Hosts[name]
 		_, named := in.Cluster.Host(name)
 		if f.Silent = r.Silent; r.Silent && named {
@@ -184,7 +190,7 @@ func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 		if f.CPUs == 0 { // the host was not probed
 			f.CPUs, f.Memory = int(r.Capacity.CPU/1000), r.Capacity.Memory
 		}
-		f.Node = &capacity.LiveNode{Labels: rules[name].Labels, Taints: rules[name].Taints, Cordoned: rules[name].Cordoned, Taken: placed.Fixed[name]}
+		f.Node, f.Fixed = &placed.Nodes[i], placed.Fixed[name]
 		in.Hosts[name] = f
 	}
 	if slices.Sort(silent); len(silent) > 0 {

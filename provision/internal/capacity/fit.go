@@ -26,14 +26,6 @@ type Fit struct {
 	unseen int      // schedulable hosts without known facts
 }
 
-// LiveNode holds the scheduling properties of an existing Node.
-type LiveNode struct {
-	Labels   map[string]string
-	Taints   []placement.Taint
-	Cordoned bool
-	Taken    placement.Resources // requests of static and terminating pods, which are not recreated elsewhere
-}
-
 // Place simulates the scheduler. That is slow for a large cluster, so callers reuse the result.
 func Place(in Inputs) Fits {
 	var out Fits
@@ -84,11 +76,10 @@ func (in Inputs) nodes(hosts []inventory.Host, live bool) []placement.Node {
 		n.Allocatable = placement.Resources{CPU: max(0, int64(left.CPU)), Memory: max(0, int64(left.Memory)), Pods: int64(h.Kubelet.MaxPods) - 1}
 		if live { // the DaemonSets are among the workloads to place
 			n.Allocatable = placement.Resources{CPU: max(0, int64(all.CPU)), Memory: max(0, int64(all.Memory)), Pods: int64(h.Kubelet.MaxPods)}
-			if at := in.Hosts[h.Name].Node; at != nil {
-				n.Allocatable.CPU -= at.Taken.CPU
-				n.Allocatable.Memory -= at.Taken.Memory
-				n.Allocatable.Pods -= at.Taken.Pods
-			}
+			fixed := in.Hosts[h.Name].Fixed
+			n.Allocatable.CPU -= fixed.CPU
+			n.Allocatable.Memory -= fixed.Memory
+			n.Allocatable.Pods -= fixed.Pods
 		}
 		out = append(out, n)
 	}

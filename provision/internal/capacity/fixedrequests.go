@@ -39,24 +39,22 @@ func (in Inputs) fixedRequests(h inventory.Host) Amount {
 // taken returns the requests of a host's static and terminating pods. For a master that has no Node yet, it assumes
 // the highest requests among the other masters.
 func (in Inputs) taken(h inventory.Host) Amount {
-	if at := in.Hosts[h.Name].Node; at != nil {
-		return at.taken()
+	if f := in.Hosts[h.Name]; f.Node != nil {
+		return f.taken()
 	}
 	var most Amount
 	if h.Role != inventory.RoleMaster {
 		return most
 	}
 	for _, m := range in.Cluster.KubeMasters {
-		if at := in.Hosts[m.Name].Node; at != nil {
-			a := at.taken()
-			most = Amount{max(most.CPU, a.CPU), max(most.Memory, a.Memory)}
-		}
+		a := in.Hosts[m.Name].taken()
+		most = Amount{max(most.CPU, a.CPU), max(most.Memory, a.Memory)}
 	}
 	return most
 }
 
-func (n *LiveNode) taken() Amount {
-	return Amount{inventory.MilliCPU(n.Taken.CPU), inventory.Bytes(n.Taken.Memory)}
+func (f HostFacts) taken() Amount {
+	return Amount{inventory.MilliCPU(f.Fixed.CPU), inventory.Bytes(f.Fixed.Memory)}
 }
 
 // node converts a host to a node for the scheduling simulation in package placement, leaving its resources

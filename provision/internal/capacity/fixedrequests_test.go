@@ -18,13 +18,13 @@ func TestAskedOfEach(t *testing.T) {
 		{Name: "linux", DaemonSet: true, NodeSelector: map[string]string{"kubernetes.io/os": "linux"}, Requests: placement.Resources{CPU: 10}},
 		{Name: "gpu", DaemonSet: true, NodeSelector: map[string]string{"gpu": "yes"}, Requests: placement.Resources{CPU: 8000}},
 	}
-	with := func(name string, at LiveNode) {
+	with := func(name string, at placement.Node, fixed placement.Resources) {
 		f := in.Hosts[name]
-		f.Node = &at
+		f.Node, f.Fixed = &at, fixed
 		in.Hosts[name] = f
 	}
-	with("m1", LiveNode{Taints: []placement.Taint{{Key: "master", Effect: "NoSchedule"}}, Taken: placement.Resources{CPU: 750}})
-	with("n1", LiveNode{Labels: map[string]string{"gpu": "yes", "kubernetes.io/os": "linux"}})
+	with("m1", placement.Node{Taints: []placement.Taint{{Key: "master", Effect: "NoSchedule"}}}, placement.Resources{CPU: 750})
+	with("n1", placement.Node{Labels: map[string]string{"gpu": "yes", "kubernetes.io/os": "linux"}}, placement.Resources{})
 	for i, want := range []Amount{{CPU: 1050}, {CPU: 1050}, {CPU: 1050}, {CPU: 8310}, {CPU: 310}} {
 		if h := in.Cluster.Hosts()[i]; in.fixedRequests(h) != want {
 			t.Errorf("%s: %v, not %v", h.Name, in.fixedRequests(h), want)

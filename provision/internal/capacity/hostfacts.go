@@ -20,8 +20,10 @@ type HostFacts struct {
 	Disks     []Disk
 	// Allocatable is what the host's Node object reports, or nil if the host has none.
 	Allocatable *Amount
-	// Node has the labels, taints and other scheduling properties of the Node object, or is nil.
-	Node *LiveNode
+	// Node is the host's Node object, or nil. Only its labels, taints and cordon are used.
+	Node *placement.Node
+	// Fixed are the requests of its static and terminating pods, which are not recreated elsewhere.
+	Fixed placement.Resources
 	// Reckoned is set for a host whose kubelet a run reconfigures, to compare the allocatable resources before the
 	// run (AsIs) with those after it (AsWritten).
 	Reckoned Reckoning

@@ -331,11 +331,11 @@ func TestWhatRunsIsPlaced(t *testing.T) {
 	}
 	in = roomy(abc(), 3, runningPods3(10_500, "n1"))
 	one := in.Hosts["n1"]
-	one.Node = &LiveNode{Labels: map[string]string{"kubernetes.io/os": "linux"}, Cordoned: true, Taken: placement.Resources{CPU: 100, Pods: 1}}
+	one.Node, one.Fixed = &placement.Node{Labels: map[string]string{"kubernetes.io/os": "linux"}, Cordoned: true}, placement.Resources{CPU: 100, Pods: 1}
 	in.Hosts["n1"] = one
 	in.Pods = append(in.Pods, placement.Workload{Name: "ns/x", Replicas: 1, Requests: placement.Resources{CPU: 15_000}, NodeSelector: map[string]string{"kubernetes.io/os": "linux"}, Running: map[string]int{}})
 	// n1 takes none that is cordoned, or where too much is taken; and nobody else has room.
-	for want, set := range []func(){func() { one.Node.Cordoned = false }, func() { one.Node.Taken.CPU = 1001 }} {
+	for want, set := range []func(){func() { one.Node.Cordoned = false }, func() { one.Fixed.CPU = 1001; in.Hosts["n1"] = one }} {
 		if f := Place(in).Running; missing(f.All) != 1-want {
 			t.Errorf("%+v", f.All)
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -75,81 +74,52 @@ func (l Load) WithoutRoom(gone ...string) []string {
 	slices.SortFunc(evicted, func(a, b corev1.Pod) int {
 		return cmp.Or(cmp.Compare(resources(&b).CPU, resources(&a).CPU), cmp.Compare(podName(&a), podName(&b)))
 	})
-	// Group the evicted pods into workloads of identical pods. index maps a workload's key to its position in
-	// workloads, and moving maps that position to the evicted pods.
-	var workloads []placement.Workload
-	index, moving, controllers := map[string]int{}, map[int][]*corev1.Pod{}, map[string]bool{}
+	// moving has the evicted pods by workload, and keys the workloads in the order of their first pods.
+	var keys []string
+	moving, controllers := map[string][]*corev1.Pod{}, map[string]bool{}
 	for i := range evicted {
 		p := &evicted[i]
 		key := workloadKey(p)
-		if _, known := index[key]; !known {
-			index[key], controllers[workloadName(p)] = len(workloads), true
-			workloads = append(workloads, workloadOf(p))
+		if moving[key] == nil {
+			keys, controllers[workloadName(p)] = append(keys, key), true
 		}
-		workloads[index[key]].Replicas++
-		moving[index[key]] = append(moving[index[key]], p)
+		moving[key] = append(moving[key], p)
 	}
-	nodes := l.remainingNodes(gone)
-	byName := map[string]*placement.Node{}
-	for i := range nodes {
-		byName[nodes[i].Name] = &nodes[i]
-	}
-	for i := range l.Pods {
-		p := &l.Pods[i]
-		n := byName[p.Spec.NodeName]
-		if n == nil {
-			continue
+	nodes, staying := l.remaining(gone)
+	// Other replicas of these workloads count for topology spread. All other pods only take room.
+	in := placed(nodes, append(pointers(evicted), staying...), func(p *corev1.Pod) bool {
+		return controllers[workloadName(p)] && moving[workloadKey(p)] != nil
+	})
+	for i := range in.Nodes {
+		if n := &in.Nodes[i]; n.Cordoned || n.NotReady { // it has no room, even for pods that tolerate its state
+			n.Allocatable.Pods = 0
 		}
-		// Other replicas of these workloads count for topology spread. All other pods only take room.
-		if controllers[workloadName(p)] && p.DeletionTimestamp == nil {
-			if at, known := index[workloadKey(p)]; known {
-				workloads[at].Replicas++
-				workloads[at].Running[n.Name]++
-				continue
-			}
-		}
-		reserve(n, requests(p))
 	}
 	var out []string
-	for at, o := range placement.Place(nodes, workloads).WorstOutcomes() {
+	for at, o := range placement.Place(in.Nodes, in.Workloads).WorstOutcomes() {
 		// The simulation only counts the replicas that do not fit. They are identical, so name the last ones.
-		for _, p := range moving[at][len(moving[at])-o.Missing:] {
+		pods := moving[keys[at]]
+		for _, p := range pods[len(pods)-o.Missing:] {
 			out = append(out, fmt.Sprintf("%s (%s)", podName(p), whyPending(p, o)))
 		}
 	}
 	return out
 }
 
-// remainingNodes returns the nodes that are not in gone and send heartbeats, without any pods.
-func (l Load) remainingNodes(gone []string) (nodes []placement.Node) {
+// remaining returns the nodes that are not in gone and send heartbeats, and their pods.
+func (l Load) remaining(gone []string) (nodes []*corev1.Node, pods []*corev1.Pod) {
+	stays := map[string]bool{}
 	for i := range l.Nodes {
-		n := &l.Nodes[i]
-		if slices.Contains(gone, n.Name) || !kubeletAlive(n) {
-			continue
+		if n := &l.Nodes[i]; !slices.Contains(gone, n.Name) && kubeletAlive(n) {
+			nodes, stays[n.Name] = append(nodes, n), true
 		}
-		all := amountOf(n.Status.Allocatable)
-		node := placement.Node{
-			Name: n.Name, Labels: n.Labels, Taints: taintsOf(n), Cordoned: n.Spec.Unschedulable, NotReady: nodeTrouble(n) != "",
-			Allocatable: placement.Resources{CPU: all.CPU, Memory: all.Memory}, Extended: map[string]int64{},
-		}
-		maps.Copy(node.Extended, extendedOf(n.Status.Allocatable))
-		if !node.Cordoned && !node.NotReady { // otherwise it has no room, even for pods that tolerate its state
-			node.Allocatable.Pods = n.Status.Allocatable.Pods().Value()
-		}
-		nodes = append(nodes, node)
 	}
-	return nodes
-}
-
-// reserve subtracts the requests of one pod from a node.
-func reserve(n *placement.Node, requested corev1.ResourceList) {
-	a := amountOf(requested)
-	n.Allocatable.CPU -= a.CPU
-	n.Allocatable.Memory -= a.Memory
-	n.Allocatable.Pods--
-	for name, quantity := range extendedOf(requested) {
-		n.Extended[name] -= quantity
+	for i := range l.Pods {
+		if stays[l.Pods[i].Spec.NodeName] {
+			pods = append(pods, &l.Pods[i])
+		}
 	}
+	return nodes, pods
 }
 
 // whyPending explains why a pod would stay Pending, given the simulated outcome of its workload.

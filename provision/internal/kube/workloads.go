@@ -2,6 +2,8 @@ package kube
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,29 +12,48 @@ import (
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
-// Placed holds the cluster's pods as input for the scheduling simulator, package placement.
+// This file converts Nodes and pods for the scheduling simulator, package placement. No other code does.
+
+// Placed holds nodes and pods as input for package placement.
 type Placed struct {
-	Workloads []placement.Workload
-	// Fixed are the resources, by node, of pods that are not recreated elsewhere: static pods and
-	// pods that are terminating.
+	// Nodes have the allocatable resources that the fixed pods leave.
+	Nodes     []placement.Node
+	Workloads []placement.Workload // in the order of their first pods
+	// Fixed are the requests, by node, of the pods that are in no workload and only take room.
 	Fixed map[string]placement.Resources
 	// Loose are workloads with required pod affinity or anti-affinity, which package placement ignores.
 	Loose []string
 }
 
-// Placed groups the pods by controller. A DaemonSet gets no replica count, because the simulator places one of its pods
-// on every node that accepts it.
+// Placed converts the whole cluster, for capacity planning. Static and terminating pods are fixed, because they are
+// not recreated elsewhere. The taints that Kubernetes sets for a node's state are left out: they are temporary, or
+// duplicate Cordoned.
 func (l Load) Placed() Placed {
-	out := Placed{Fixed: map[string]placement.Resources{}}
-	index := map[string]int{}
-	for i := range l.Pods {
-		p := &l.Pods[i]
-		daemon := isDaemon(p)
-		if !daemon && !evictable(p) || p.DeletionTimestamp != nil {
-			if at := p.Spec.NodeName; at != "" {
-				f, asks := out.Fixed[at], resources(p)
-				out.Fixed[at] = placement.Resources{CPU: f.CPU + asks.CPU, Memory: f.Memory + asks.Memory, Pods: f.Pods + 1}
-			}
+	out := placed(pointers(l.Nodes), pointers(l.Pods), func(p *corev1.Pod) bool { return isDaemon(p) || evictable(p) })
+	for i := range out.Nodes {
+		n := &out.Nodes[i]
+		n.Taints = slices.DeleteFunc(n.Taints, func(t placement.Taint) bool { return strings.HasPrefix(t.Key, stateTaint) })
+	}
+	return out
+}
+
+// stateTaint is the prefix of the taints that Kubernetes sets for a node's state.
+const stateTaint = "node.kubernetes.io/"
+
+// placed converts the nodes and pods. Pods that simulate accepts are grouped into workloads, unless they are
+// terminating. All others are fixed. A DaemonSet gets no replica count, because the simulator places one of its pods
+// on every node that accepts it.
+func placed(all []*corev1.Node, pods []*corev1.Pod, simulate func(*corev1.Pod) bool) Placed {
+	out := Placed{Nodes: make([]placement.Node, len(all)), Fixed: map[string]placement.Resources{}}
+	nodes := map[string]*placement.Node{}
+	for i, n := range all {
+		out.Nodes[i] = nodeOf(n)
+		nodes[n.Name] = &out.Nodes[i]
+	}
+	index := map[string]int{} // positions in out.Workloads, by workloadKey
+	for _, p := range pods {
+		if p.DeletionTimestamp != nil || !simulate(p) {
+			out.fix(p, nodes[p.Spec.NodeName])
 			continue
 		}
 		key := workloadKey(p)
@@ -42,12 +63,12 @@ func (l Load) Placed() Placed {
 			index[key] = at
 			w := workloadOf(p)
 			out.Workloads = append(out.Workloads, w)
-			if !daemon && requiresPodAffinity(p) {
+			if !w.DaemonSet && requiresPodAffinity(p) {
 				out.Loose = append(out.Loose, w.Name)
 			}
 		}
 		w := &out.Workloads[at]
-		if daemon {
+		if w.DaemonSet {
 			continue
 		}
 		w.Replicas++
@@ -56,6 +77,50 @@ func (l Load) Placed() Placed {
 		}
 	}
 	return out
+}
+
+// pointers returns pointers to the elements of a slice, which are too large to copy.
+func pointers[T any](all []T) []*T {
+	out := make([]*T, len(all))
+	for i := range all {
+		out[i] = &all[i]
+	}
+	return out
+}
+
+// fix adds the requests of a pod to Fixed, and subtracts them from its node n. n is nil if it is not listed.
+func (pl Placed) fix(p *corev1.Pod, n *placement.Node) {
+	at := p.Spec.NodeName
+	if at == "" {
+		return
+	}
+	requested := requests(p)
+	f, a := pl.Fixed[at], amountOf(requested)
+	pl.Fixed[at] = placement.Resources{CPU: f.CPU + a.CPU, Memory: f.Memory + a.Memory, Pods: f.Pods + 1}
+	if n == nil {
+		return
+	}
+	n.Allocatable.CPU -= a.CPU
+	n.Allocatable.Memory -= a.Memory
+	n.Allocatable.Pods--
+	for name, quantity := range extendedOf(requested) {
+		n.Extended[name] -= quantity
+	}
+}
+
+// nodeOf converts a Node, without any pods.
+func nodeOf(n *corev1.Node) placement.Node {
+	all := amountOf(n.Status.Allocatable)
+	node := placement.Node{
+		Name: n.Name, Labels: n.Labels, Cordoned: n.Spec.Unschedulable, NotReady: nodeTrouble(n) != "",
+		Allocatable: placement.Resources{CPU: all.CPU, Memory: all.Memory, Pods: n.Status.Allocatable.Pods().Value()},
+		Extended:    map[string]int64{},
+	}
+	maps.Copy(node.Extended, extendedOf(n.Status.Allocatable))
+	for _, t := range n.Spec.Taints {
+		node.Taints = append(node.Taints, placement.Taint{Key: t.Key, Value: t.Value, Effect: placement.Effect(t.Effect)})
+	}
+	return node
 }
 
 func resources(p *corev1.Pod) placement.Resources {
@@ -123,37 +188,3 @@ func requiresPodAffinity(p *corev1.Pod) bool {
 	return a != nil && (a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0 ||
 		a.PodAntiAffinity != nil && len(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0)
 }
-
-func taintsOf(n *corev1.Node) (out []placement.Taint) {
-	for _, t := range n.Spec.Taints {
-		out = append(out, placement.Taint{Key: t.Key, Value: t.Value, Effect: placement.Effect(t.Effect)})
-	}
-	return out
-}
-
-// NodeRules are the properties of a node that restrict which pods it accepts.
-type NodeRules struct {
-	Labels   map[string]string
-	Taints   []placement.Taint
-	Cordoned bool
-}
-
-// Rules returns the rules of all nodes, by name.
-func (l Load) Rules() map[string]NodeRules {
-	out := map[string]NodeRules{}
-	for i := range l.Nodes {
-		n := &l.Nodes[i]
-		s := NodeRules{Labels: n.Labels, Cordoned: n.Spec.Unschedulable}
-		for _, t := range taintsOf(n) {
-			// Skip the taints that Kubernetes sets for a node's state: they are temporary, or duplicate Cordoned.
-			if !strings.HasPrefix(t.Key, stateTaint) {
-				s.Taints = append(s.Taints, t)
-			}
-		}
-		out[n.Name] = s
-	}
-	return out
-}
-
-// stateTaint is the prefix of the taints that Kubernetes sets for a node's state.
-const stateTaint = "node.kubernetes.io/"

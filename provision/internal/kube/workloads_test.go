@@ -40,6 +40,7 @@ func TestPlaced(t *testing.T) {
 	ns := l.Pods[0].Namespace
 	ask := func(cpu, memory int64) placement.Resources { return placement.Resources{CPU: cpu, Memory: memory} }
 	want := Placed{
+		Nodes: []placement.Node{},
 		Workloads: []placement.Workload{
 			{
 				Name: ns + "/a", Replicas: 3, Requests: ask(500, 1<<30), Running: map[string]int{"n1": 1, "n2": 1}, NodeSelector: map[string]string{"tier": "web"},
@@ -57,14 +58,17 @@ func TestPlaced(t *testing.T) {
 	}
 }
 
-func TestRules(t *testing.T) {
+// A node keeps its labels and lasting taints, and has the room that its static pods leave.
+func TestPlacedNodes(t *testing.T) {
 	n := worker("n1", "1", "1Gi")
 	n.Labels, n.Spec.Unschedulable = map[string]string{"tier": "web"}, true
 	n.Spec.Taints = []corev1.Taint{{Key: "node.kubernetes.io/unschedulable", Effect: corev1.TaintEffectNoSchedule}, {Key: "gpu", Value: "a", Effect: corev1.TaintEffectNoExecute}}
-	want := map[string]NodeRules{"n1": {
-		Labels: map[string]string{"tier": "web"}, Cordoned: true, Taints: []placement.Taint{{Key: "gpu", Value: "a", Effect: placement.NoExecute}},
+	static := runs("n1", "static", "50m", "0", func(p *corev1.Pod) { p.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "x"} })
+	want := []placement.Node{{
+		Name: "n1", Labels: map[string]string{"tier": "web"}, Cordoned: true, Taints: []placement.Taint{{Key: "gpu", Value: "a", Effect: placement.NoExecute}},
+		Allocatable: placement.Resources{CPU: 950, Memory: 1 << 30, Pods: 2}, Extended: map[string]int64{},
 	}}
-	if d := cmp.Diff(want, Load{Nodes: []corev1.Node{n}}.Rules()); d != "" {
+	if d := cmp.Diff(want, Load{Nodes: []corev1.Node{n}, Pods: []corev1.Pod{static, runs("n1", "a-1", "500m", "0")}}.Placed().Nodes); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
 }
