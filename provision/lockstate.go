@@ -82,7 +82,7 @@ func (p *Plan) lockMasters(c *Client) lock.Fleet {
 	// A master counts toward the lock's quorum until it is removed, so add those being removed that the inventory
 	// no longer lists (!Named) and that drover is connected to (Reached).
 	for _, n := range p.proposal.Leaving {
-		if n.Master && !n.Named && n.Reached {
+		if n.Master && !n.Listed && n.Reached {
 			f.Masters = append(f.Masters, c.fleet.Claims(n.Name))
 		}
 	}
@@ -104,7 +104,7 @@ func (p *Plan) claims() lock.Observation {
 		texts = append(texts, p.found.State.Probes[m.Name].Texts)
 	}
 	for _, n := range p.proposal.Leaving {
-		if n.Master && !n.Named {
+		if n.Master && !n.Listed {
 			texts = append(texts, p.found.State.Probes[n.Name].Texts)
 		}
 	}

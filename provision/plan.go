@@ -180,7 +180,7 @@ func (p *Plan) Waves() [][]string { return p.proposal.Waves }
 func (p *Plan) StillListed() []string {
 	var names []string
 	for _, n := range p.proposal.Leaving {
-		if n.Named {
+		if n.Listed {
 			names = append(names, n.Name)
 		}
 	}

@@ -21,7 +21,7 @@ import (
 // masters.
 func (p *Plan) machinesToRemove() (all []history.Machine) {
 	for _, n := range p.proposal.Leaving {
-		if n.Former == nil { // Former is set for a replaced host, which stays in the inventory
+		if !n.Replaced { // a replaced host stays in the inventory
 			all = append(all, history.Machine{Name: n.Name, ID: cmp.Or(p.found.State.MachineID(n.Name), p.found.State.Probes[n.Name].MachineID), Address: n.Address})
 		}
 	}

@@ -53,7 +53,7 @@ func gated(nodes, members int, change func(*inventory.Cluster), o operation.Oper
 	for i, name := range names {
 		if i < members {
 			s.State.Phase = identity.Existing
-			s.State.Members = append(s.State.Members, cluster.Member{Name: name})
+			s.State.Members = append(s.State.Members, cluster.Machine{Name: name})
 		}
 		s.State.Probes[name] = facts.Snapshot{CPUs: 4, Memory: 16 << 30}
 		seen[name] = Facts{CPUs: 4, Memory: 16 << 30}

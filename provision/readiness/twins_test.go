@@ -6,6 +6,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/preflight"
 	"github.com/droverctl/drover/provision/operation/apply"
 )
@@ -15,7 +16,7 @@ import (
 func TestOthersAreKnownByTheCluster(t *testing.T) {
 	s := checkerOf(&inventory.Cluster{KubeNodes: []inventory.Host{{Name: "n1"}, {Name: "n2"}, {Name: "n3"}}}, apply.Operation{})
 	s.State.Probes = map[string]facts.Snapshot{"n2": {Hostname: "n2", MachineID: "b"}, "n3": {MachineID: "c"}}
-	s.State.Members = []cluster.Member{{Name: "n1", Machine: "a"}, {Name: "n2", Machine: "of before"}, {Name: "n3", Machine: "c"}}
+	s.State.Members = []cluster.Machine{{Name: "n1", Node: kube.NodeState{Machine: "a"}}, {Name: "n2", Node: kube.NodeState{Machine: "of before"}}, {Name: "n3", Node: kube.NodeState{Machine: "c"}}}
 	got := s.others(map[string]Facts{"n3": {}})
 	want := map[string]preflight.Identity{"n1": {MachineID: "a"}, "n2": {Hostname: "n2", MachineID: "b"}}
 	if len(got) != len(want) || got["n1"] != want["n1"] || got["n2"] != want["n2"] {

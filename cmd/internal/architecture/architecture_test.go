@@ -88,7 +88,7 @@ func (tr *tree) testRules(t *testing.T) {
 	importing := func(path string) string { return header + fmt.Sprintf("import _ %q", path) }
 	writing := func(statement string) string {
 		return header + `import o "` + observed + `"
-			func f(s *o.State, m o.Machine, in struct{ *o.State; own int }) {` + statement + "}"
+			func f(s *o.State, m o.Lookup, in struct{ *o.State; own int }) {` + statement + "}"
 	}
 	examples := map[string][]string{ // by the rule that they break
 		"": {

@@ -41,7 +41,7 @@ func checkOutput(p pkg, report reporter) {
 
 const observed = module + "provision/internal/observed"
 
-// checkObservation makes package observed the only writer of State and Machine, so that all
+// checkObservation makes package observed the only writer of State and Lookup, so that all
 // decisions of a run rest on the same facts. It does not follow aliases of maps and slices.
 func checkObservation(p pkg, report reporter) {
 	if p.ImportPath == observed {
@@ -71,7 +71,7 @@ func writtenBy(n ast.Node) []ast.Expr {
 	return nil
 }
 
-// isObserved reports whether x is stored in an observed.State or observed.Machine.
+// isObserved reports whether x is stored in an observed.State or observed.Lookup.
 func (p pkg) isObserved(x ast.Expr) bool {
 	switch x := ast.Unparen(x).(type) {
 	case *ast.IndexExpr:
@@ -102,7 +102,7 @@ func (p pkg) isObserved(x ast.Expr) bool {
 
 func isObservation(t types.Type) bool {
 	name := types.Unalias(t).String()
-	return name == observed+".State" || name == observed+".Machine"
+	return name == observed+".State" || name == observed+".Lookup"
 }
 
 const (

@@ -2,6 +2,7 @@ package assess
 
 import (
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/fleet"
@@ -20,7 +21,7 @@ type Result struct {
 	Unreachable map[string]error
 
 	Kept          desired.Kept      // hosts and BGP passwords that stay although the inventory omits them
-	Joining       []identity.Joiner // masters that become etcd members
+	Joining       []cluster.Machine // masters that become etcd members; see desired.Joins
 	StaleLearners []etcd.Member     // etcd learners left by an interrupted run; removed before a master joins
 
 	Warnings []string

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/removal"
@@ -76,7 +77,7 @@ func (a *assessor) findJoiningMasters() error {
 	}
 	// Warn about a master that was to be replaced, but turns out to need no join.
 	for _, name := range replaced {
-		if !slices.ContainsFunc(joiners, func(j identity.Joiner) bool { return j.Name == name }) {
+		if !slices.ContainsFunc(joiners, func(j cluster.Machine) bool { return j.Name == name }) {
 			a.Warnings = append(a.Warnings, removal.NotReplaced(name, fmt.Sprintf("run `drover node remove %s` before, and `drover apply` then", name)))
 		}
 	}
@@ -99,37 +100,35 @@ func (a *assessor) emptyMasters() []string {
 	})
 }
 
-// joiner takes j, a master that is about to join etcd, and adds details of the machine that it replaces, if
+// joiner takes j, a master that is about to join etcd, and adds the Node of the machine that it replaces, if
 // any. It fails if that machine is needed for the quorum or is still running.
-func (a *assessor) joiner(j identity.Joiner) (identity.Joiner, error) {
-	one, status := j, a.State.Etcd.Status
-	if j.Former != nil { // the previous machine's etcd member must be removable without losing the quorum
-		if err := status.Removing(j.Former.ID); err != nil {
-			return one, quorumRefusal("replaced", j.Name, status, err)
+func (a *assessor) joiner(j cluster.Machine) (cluster.Machine, error) {
+	status := a.State.Etcd.Status
+	if j.Etcd != nil { // the previous machine's etcd member must be removable without losing the quorum
+		if err := status.Removing(j.Etcd.ID); err != nil {
+			return j, quorumRefusal("replaced", j.Name, status, err)
 		}
 	}
 	if !a.Scope.Replaces(j.Name) {
-		return one, nil
+		return j, nil
 	}
 	h, _ := a.Cluster.Host(j.Name)
 	at := h.Address
-	node := identity.PreviousNode(a.State.Probes[j.Name], a.State.Node(j.Name))
+	j.Node = identity.PreviousNode(a.State.Probes[j.Name], a.State.Node(j.Name))
 	unknown := a.State.API.Err != nil // the cause is reported in a warning
-	// Elsewhere means that the previous machine had another address, so it could still be running.
-	one.FormerNode, one.Elsewhere = node.UID, one.IsElsewhere(at, node)
 	switch {
-	case unknown && one.Elsewhere:
-		return one, fmt.Errorf("%s cannot be replaced: whether the machine before still runs is not known while the cluster's API cannot be asked\n  fix: repair the API, for instance by `drover apply` with its former address in the inventory", j.Name)
+	case unknown && j.IsElsewhere(at):
+		return j, fmt.Errorf("%s cannot be replaced: whether the machine before still runs is not known while the cluster's API cannot be asked\n  fix: repair the API, for instance by `drover apply` with its former address in the inventory", j.Name)
 	case a.State.API.NodesErr != nil && !unknown:
-		return one, a.State.API.NodesErr
+		return j, a.State.API.NodesErr
 	}
-	if err := one.Runs(at, status, node); err != nil {
-		return one, fmt.Errorf("%s cannot be replaced: %w\n  fix: power that machine off for good and wait until its heartbeats have stopped; or, with its former address in the inventory, run `drover node remove %[1]s`, which resets it, and let the other one join by `drover apply`", j.Name, err)
+	if err := identity.Runs(j, at, status); err != nil {
+		return j, fmt.Errorf("%s cannot be replaced: %w\n  fix: power that machine off for good and wait until its heartbeats have stopped; or, with its former address in the inventory, run `drover node remove %[1]s`, which resets it, and let the other one join by `drover apply`", j.Name, err)
 	}
-	if one.Elsewhere {
+	if j.IsElsewhere(at) {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("the machine that was %s is not reset: keep it off or wipe its disk, because it would run as the same node and holds the cluster's keys", j.Name))
 	}
-	return one, nil
+	return j, nil
 }
 
 // quorumRefusal explains why the named master's etcd member cannot be removed, and how to fix that. done is the

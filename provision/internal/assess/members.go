@@ -31,7 +31,7 @@ func (a *assessor) discoverMembers() error {
 		a.warnUnobserved(fmt.Sprintf("etcd's members could not be listed: %v", state.Etcd.Err))
 	}
 	probed := a.Scope.Names()
-	inScope := slices.DeleteFunc(slices.Clone(state.Members), func(m cluster.Member) bool { return !probed[m.Name] })
+	inScope := slices.DeleteFunc(slices.Clone(state.Members), func(m cluster.Machine) bool { return !probed[m.Name] })
 	if err := a.refuse(identity.Replaced(a.Cluster, state.Probes, inScope, a.mayDiffer)); err != nil {
 		return err
 	}
@@ -99,18 +99,18 @@ func undeclaredPeerings(c *inventory.Cluster, peers map[string]calico.Peering) (
 	return unlisted, withPassword
 }
 
-func unlistedWarning(m cluster.Member) string {
+func unlistedWarning(m cluster.Machine) string {
 	return fmt.Sprintf("%s is in the cluster but not in the inventory: drover leaves it alone; `drover node remove %[1]s` removes it", m.Name)
 }
 
 // unlistedMembers returns the members that the inventory omits; they stay in the load balancer and BGP
 // configurations. If the Nodes could not be listed (unknown), it also looks for masters in the hosts' HAProxy
 // configurations.
-func unlistedMembers(c *inventory.Cluster, members []cluster.Member, seen map[string]facts.Snapshot, unknown bool) desired.Kept {
+func unlistedMembers(c *inventory.Cluster, members []cluster.Machine, seen map[string]facts.Snapshot, unknown bool) desired.Kept {
 	if unknown {
 		for _, h := range c.Hosts() {
 			for _, b := range manifests.Backends(seen[h.Name].Texts[manifests.HAProxyConfigPath]) {
-				members = cluster.Merge(members, []cluster.Member{{Name: b.Name, Address: b.Address, Master: true}})
+				members = cluster.Merge(members, []cluster.Machine{{Name: b.Name, Address: b.Address, Master: true}})
 			}
 		}
 	}
@@ -118,6 +118,6 @@ func unlistedMembers(c *inventory.Cluster, members []cluster.Member, seen map[st
 }
 
 // staying returns the members that are not being removed.
-func (a *assessor) staying(members []cluster.Member) []cluster.Member {
-	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return a.Scope.Leaves(m.Name) })
+func (a *assessor) staying(members []cluster.Machine) []cluster.Machine {
+	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Machine) bool { return a.Scope.Leaves(m.Name) })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/bgp"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/remove"
@@ -35,14 +36,14 @@ func TestKeep(t *testing.T) {
 		texts[f.Path] = string(f.Content)
 	}
 	seen := map[string]facts.Snapshot{"n1": {Texts: texts}}
-	m3 := cluster.Member{Name: "m3", Address: ip("10.90.0.13"), Master: true, Etcd: true}
-	known := []cluster.Member{{Name: "m1", Address: ip("10.90.0.11"), Master: true}, m3}
+	m3 := cluster.Machine{Name: "m3", Address: ip("10.90.0.13"), Master: true, Etcd: &etcd.Member{}}
+	known := []cluster.Machine{{Name: "m1", Address: ip("10.90.0.11"), Master: true}, m3}
 	for _, test := range []struct {
 		unknown bool
 		want    desired.Kept
 	}{
-		{false, desired.Kept{Members: []cluster.Member{m3}}},
-		{true, desired.Kept{Unknown: true, Members: []cluster.Member{{Name: "m2", Address: ip("10.90.0.12"), Master: true}, m3}}},
+		{false, desired.Kept{Members: []cluster.Machine{m3}}},
+		{true, desired.Kept{Unknown: true, Members: []cluster.Machine{{Name: "m2", Address: ip("10.90.0.12"), Master: true}, m3}}},
 	} {
 		got := unlistedMembers(c, known, seen, test.unknown)
 		if diff := cmp.Diff(test.want, got, cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); diff != "" {
@@ -57,7 +58,7 @@ func TestKeep(t *testing.T) {
 // Who is to go is on no list any more, named by the inventory or not.
 func TestWhoIsToGoIsNotKept(t *testing.T) {
 	f5 := inventory.BigIP{Name: "f5-a", ASNumber: 64512}
-	gone := cluster.Member{Name: "n2", Address: netip.MustParseAddr("10.90.0.22")}
+	gone := cluster.Machine{Name: "n2", Address: netip.MustParseAddr("10.90.0.22")}
 	n2 := remove.Options{Names: []string{"n2"}}
 	for name, test := range map[string]struct {
 		task operation.Operation
@@ -68,7 +69,7 @@ func TestWhoIsToGoIsNotKept(t *testing.T) {
 			t.Errorf("%s, named: %d neighbors", name, got)
 		}
 		unlisted := &inventory.Cluster{KubeNodes: named.KubeNodes[:1]}
-		kept := desired.Kept{Members: (&assessor{Result: Result{Scope: test.task.Scope(unlisted, nil)}}).staying([]cluster.Member{gone})}
+		kept := desired.Kept{Members: (&assessor{Result: Result{Scope: test.task.Scope(unlisted, nil)}}).staying([]cluster.Machine{gone})}
 		if got := len(kept.Peering(unlisted, f5).Neighbors); got != test.want {
 			t.Errorf("%s, not named: %d neighbors", name, got)
 		}

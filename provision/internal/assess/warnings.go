@@ -44,11 +44,11 @@ func (a *assessor) warnOfExcluded() {
 	}
 	partial := a.Scope.Partial(a.Cluster)
 	for _, m := range a.State.Members {
-		if m.Excluded == "" || partial && !a.Scope.Targets[m.Name] || a.Scope.Leaves(m.Name) || a.Scope.Replaces(m.Name) {
+		if m.Excluded() == "" || partial && !a.Scope.Targets[m.Name] || a.Scope.Leaves(m.Name) || a.Scope.Replaces(m.Name) {
 			continue
 		}
 		a.Warnings = append(a.Warnings, fmt.Sprintf("%s has an unfinished removal: it is %s. `drover node uncordon %[1]s` has it serve again, `drover node remove %[1]s` goes on",
-			m.Name, m.Excluded))
+			m.Name, m.Excluded()))
 	}
 }
 

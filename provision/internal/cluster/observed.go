@@ -11,20 +11,30 @@ import (
 	"github.com/droverctl/drover/provision/internal/kube"
 )
 
-// Member is a host that has a Node object or is an etcd member, whether or not the inventory lists it.
-type Member struct {
+// Machine is a machine as the cluster knows it, whether or not the inventory lists it. It is a member of the
+// cluster if it has a Node object or is a member of etcd.
+type Machine struct {
 	Name    string
-	Address netip.Addr // invalid until its kubelet has reported it
+	Address netip.Addr // invalid if it is unknown, as before its kubelet has reported it
 	Master  bool
-	Etcd    bool   // it is a member of etcd
-	Machine string // machine-id, as reported by its kubelet; empty if there is none
-	// Excluded describes how drover has taken the node out of service to remove it: cordoned, excluded from
-	// announcing Service addresses, or both. It is empty otherwise, even if another client cordoned the node.
-	Excluded string
+	Node    kube.NodeState // its Node; the zero value if it has none
+	Etcd    *etcd.Member   // its etcd member; nil if it has none
+}
+
+// IsMember reports whether the machine has a Node or an etcd member.
+func (m Machine) IsMember() bool { return m.Node.Exists() || m.Etcd != nil }
+
+// Owns reports whether a Node is this machine's, and not that of another machine with the same name.
+func (m Machine) Owns(node kube.NodeState) bool { return node.Exists() && node.UID == m.Node.UID }
+
+// IsElsewhere reports whether the machine's Node or etcd member has another address than at. If a new machine at
+// that address takes over its name, it may then still be running.
+func (m Machine) IsElsewhere(at netip.Addr) bool {
+	return m.Etcd != nil && m.Etcd.Address() != at || m.Node.IsElsewhere(at)
 }
 
 // Nodes returns the members that have a Node object.
-func (a *Client) Nodes(ctx context.Context) ([]Member, error) {
+func (a *Client) Nodes(ctx context.Context) ([]Machine, error) {
 	nodes, err := a.allNodes(ctx)
 	return ofNodes(nodes.States()), err
 }
@@ -41,7 +51,7 @@ func (a *Client) EtcdStatus(ctx context.Context) (etcd.Status, error) {
 
 // EtcdMembers returns etcd's members as listed by the first member that answers. That needs no quorum, so the list
 // may be stale. A member that never started has no name and is left out.
-func (a *Client) EtcdMembers(ctx context.Context) ([]Member, error) {
+func (a *Client) EtcdMembers(ctx context.Context) ([]Machine, error) {
 	client, err := a.Etcd()
 	if err != nil {
 		return nil, err
@@ -63,18 +73,18 @@ func (a *Client) EtcdQuorumMembers(ctx context.Context) ([]etcd.Member, error) {
 	})
 }
 
-func ofNodes(nodes []kube.NodeState) []Member {
-	var out []Member
+func ofNodes(nodes []kube.NodeState) []Machine {
+	var out []Machine
 	for _, n := range nodes {
-		out = append(out, Member{Name: n.Name, Address: n.Address, Master: n.Master, Machine: n.Machine, Excluded: excluded(n)})
+		out = append(out, Machine{Name: n.Name, Address: n.Address, Master: n.Master, Node: n})
 	}
 	return out
 }
 
-// excluded returns the text for Member.Excluded. The fields that end in ToRemove are only set if drover cordoned or
-// excluded the node in order to remove it; Cordoned is set for any cordon.
-func excluded(n kube.NodeState) string {
-	switch {
+// Excluded describes how drover has taken the machine out of service to remove it: cordoned, excluded from
+// announcing Service addresses, or both. It is empty otherwise, even if another client cordoned its Node.
+func (m Machine) Excluded() string {
+	switch n := m.Node; {
 	case !n.ExcludedToRemove && n.CordonedToRemove:
 		return "cordoned"
 	case !n.ExcludedToRemove:
@@ -85,26 +95,26 @@ func excluded(n kube.NodeState) string {
 	return "excluded from service addresses"
 }
 
-func ofEtcd(members []etcd.Member) []Member {
-	var out []Member
+func ofEtcd(members []etcd.Member) []Machine {
+	var out []Machine
 	for _, m := range members {
 		if m.Name == "" {
 			continue
 		}
-		out = append(out, Member{Name: m.Name, Address: m.Address(), Master: true, Etcd: true})
+		out = append(out, Machine{Name: m.Name, Address: m.Address(), Master: true, Etcd: &m})
 	}
 	return out
 }
 
 // Merge combines lists of members by name. If a member's addresses differ, the first valid one is used.
-func Merge(lists ...[]Member) []Member {
-	byName := map[string]Member{}
+func Merge(lists ...[]Machine) []Machine {
+	byName := map[string]Machine{}
 	for _, m := range slices.Concat(lists...) {
 		have := byName[m.Name]
 		if !have.Address.IsValid() {
 			have.Address = m.Address
 		}
-		byName[m.Name] = Member{m.Name, have.Address, have.Master || m.Master, have.Etcd || m.Etcd, cmp.Or(have.Machine, m.Machine), cmp.Or(have.Excluded, m.Excluded)}
+		byName[m.Name] = Machine{m.Name, have.Address, have.Master || m.Master, cmp.Or(have.Node, m.Node), cmp.Or(have.Etcd, m.Etcd)}
 	}
-	return slices.SortedFunc(maps.Values(byName), func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.SortedFunc(maps.Values(byName), func(a, b Machine) int { return cmp.Compare(a.Name, b.Name) })
 }

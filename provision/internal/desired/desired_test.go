@@ -21,6 +21,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/calico/calicotest"
 	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -243,8 +244,8 @@ func TestANoteThatTellsLessIsCompleted(t *testing.T) {
 // with an old name of a host does not count as a member.
 func TestMembersThatTheInventoryDoesNotNameAreKept(t *testing.T) {
 	ip := netip.MustParseAddr
-	kept := Kept{Members: []cluster.Member{
-		{Name: "master-x", Address: ip("10.90.0.19"), Master: true, Etcd: true},
+	kept := Kept{Members: []cluster.Machine{
+		{Name: "master-x", Address: ip("10.90.0.19"), Master: true, Etcd: &etcd.Member{}},
 		{Name: "node-x", Address: ip("10.90.0.29")},
 		{Name: "older-name", Address: ip("10.90.0.21")},
 		{Name: "older-master", Address: ip("10.90.0.11"), Master: true},

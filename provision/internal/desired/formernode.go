@@ -17,7 +17,7 @@ import (
 // that name.
 func (b *builder) formerNodesGone(ctx context.Context, access *cluster.Client) error {
 	for _, name := range slices.Sorted(maps.Keys(b.Former)) {
-		former, err := b.Former[name].HasNode(ctx, access, name)
+		former, err := removal.HasNode(ctx, access, b.Former[name])
 		if err == nil && former {
 			err = fmt.Errorf("%s is still the Node of the previous machine", name)
 		}
@@ -30,11 +30,11 @@ func (b *builder) formerNodesGone(ctx context.Context, access *cluster.Client) e
 
 // ignoreFormerNode wraps s, the step that creates the Node of a replacement machine. The returned step waits for
 // the removal of the former machine f, and treats f's Node, which has the same name, as absent.
-func ignoreFormerNode(s resource.Step, name string, f removal.Former) resource.Step {
-	s.Needs = slices.Concat(s.Needs, f.Gone) // f.Gone: the steps that remove the former machine
+func ignoreFormerNode(s resource.Step, f cluster.Machine) resource.Step {
+	s.Needs = slices.Concat(s.Needs, removal.FormerGone(f))
 	read := s.ReadState
 	s.ReadState = func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-		former, err := f.HasNode(ctx, seen.Cluster, name)
+		former, err := removal.HasNode(ctx, seen.Cluster, f)
 		if former || err != nil {
 			return nil, err
 		}

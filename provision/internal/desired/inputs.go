@@ -5,9 +5,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -70,11 +69,12 @@ type Removals struct {
 
 // Joins are the machines that join the cluster, and what must be removed first.
 type Joins struct {
-	// Joining are the masters that join an existing etcd cluster, in order.
-	Joining []identity.Joiner
+	// Joining are the masters that join an existing etcd cluster, in order, as the cluster knows them until then. A
+	// Node or etcd member is that of the machine that the master replaces, and is removed first.
+	Joining []cluster.Machine
 	// StaleLearners are etcd learners that an interrupted run added and that will never start. They are removed
 	// before a master joins, because etcd accepts only one learner at a time.
 	StaleLearners []etcd.Member
-	// Former are the Nodes of previous machines, by the name that a new machine takes over.
-	Former map[string]removal.Former
+	// Former are the previous machines of workers, by the name that a new machine takes over.
+	Former map[string]cluster.Machine
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/voting"
@@ -20,8 +20,8 @@ import (
 
 // joiner returns the details of a master that joins an existing etcd cluster in this run. It returns nil if the
 // master is a member already or part of a new cluster.
-func (b *builder) joiner(name string) *identity.Joiner {
-	if i := slices.IndexFunc(b.Joining, func(j identity.Joiner) bool { return j.Name == name }); i >= 0 {
+func (b *builder) joiner(name string) *cluster.Machine {
+	if i := slices.IndexFunc(b.Joining, func(j cluster.Machine) bool { return j.Name == name }); i >= 0 {
 		return &b.Joining[i]
 	}
 	return nil
@@ -49,14 +49,14 @@ func (b *builder) quorumOfEtcd(h inventory.Host) plan.ID {
 //
 // ready lists the prerequisites of the master's etcd unit. If the master replaces another machine, the old
 // member is removed only after they are met, so that the new member can start right away.
-func (b *builder) joinEtcd(h inventory.Host, j *identity.Joiner, ready []plan.ID) {
-	if i := slices.IndexFunc(b.Joining, func(o identity.Joiner) bool { return o.Name == h.Name }); i > 0 {
+func (b *builder) joinEtcd(h inventory.Host, j *cluster.Machine, ready []plan.ID) {
+	if i := slices.IndexFunc(b.Joining, func(o cluster.Machine) bool { return o.Name == h.Name }); i > 0 {
 		ready = append(ready, voteID(b.Joining[i-1].Name))
 	}
-	// j.Former is the etcd member of the machine that this master replaces, if any. The steps run in sequence: take
+	// j.Etcd is the etcd member of the machine that this master replaces, if any. The steps run in sequence: take
 	// a snapshot (not stored on that machine), remove that machine, remove learners that never started, and add the
 	// new learner.
-	former := func(m etcd.Member) bool { return j.Former != nil && m.ID == j.Former.ID }
+	former := func(m etcd.Member) bool { return j.Etcd != nil && m.ID == j.Etcd.ID }
 	first := b.add(voting.Snapshot(j.Name, b.Now, former, ready...)).ID
 	for _, step := range removal.PreviousMaster(*j, h.Address, first) {
 		first = b.add(step).ID
@@ -71,7 +71,7 @@ func (b *builder) joinEtcd(h inventory.Host, j *identity.Joiner, ready []plan.ID
 }
 
 // addLearner returns the step that adds a master to etcd as a learner, a member without a vote.
-func (b *builder) addLearner(h inventory.Host, j *identity.Joiner, needs ...plan.ID) resource.Step {
+func (b *builder) addLearner(h inventory.Host, j *cluster.Machine, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: learnerID(h.Name), Needs: needs, Want: plan.State{"member": "known"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
@@ -91,7 +91,7 @@ func (b *builder) addLearner(h inventory.Host, j *identity.Joiner, needs ...plan
 }
 
 // promote makes a learner a voting member after it has caught up.
-func (b *builder) promote(h inventory.Host, j *identity.Joiner) resource.Step {
+func (b *builder) promote(h inventory.Host, j *cluster.Machine) resource.Step {
 	return resource.Step{
 		ID: voteID(h.Name), Needs: []plan.ID{resource.UnitID(h.Name, manifests.EtcdUnit)}, Want: plan.State{"vote": "has one"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
@@ -129,15 +129,15 @@ const catchUpLimit = 10 * time.Minute
 
 // isNewMember returns a function that matches the new member at a host's address. The previous member may
 // have the same address. A member that has not started has no name.
-func isNewMember(j *identity.Joiner, h inventory.Host) func(etcd.Member) bool {
+func isNewMember(j *cluster.Machine, h inventory.Host) func(etcd.Member) bool {
 	return func(m etcd.Member) bool {
-		return m.At(h.Address) && (j.Former == nil || m.ID != j.Former.ID)
+		return m.At(h.Address) && (j.Etcd == nil || m.ID != j.Etcd.ID)
 	}
 }
 
 // joinOf returns the initial-cluster settings of a joining member. They must list exactly the current members, or
 // etcd refuses to start.
-func (b *builder) joinOf(ctx context.Context, w resource.Env, h inventory.Host, j *identity.Joiner) (manifests.EtcdJoin, error) {
+func (b *builder) joinOf(ctx context.Context, w resource.Env, h inventory.Host, j *cluster.Machine) (manifests.EtcdJoin, error) {
 	join := manifests.EtcdJoin{Token: b.etcdToken(), Members: map[string]netip.Addr{}}
 	members, err := w.Cluster.EtcdQuorumMembers(ctx)
 	if err != nil {

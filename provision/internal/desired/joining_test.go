@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -9,8 +10,9 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
@@ -33,7 +35,7 @@ func (n needsOf) has(t *testing.T, id, need plan.ID, want bool) {
 	}
 }
 
-func planJoining(t *testing.T, joining ...identity.Joiner) needsOf {
+func planJoining(t *testing.T, joining ...cluster.Machine) needsOf {
 	t.Helper()
 	return planNeeds(t, Inputs{Joins: Joins{Joining: joining}})
 }
@@ -58,6 +60,11 @@ func planNeeds(t *testing.T, in Inputs) needsOf {
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, m := range in.Former { // the steps of its removal come from another package
+		for _, id := range removal.FormerGone(m) {
+			rs = append(rs, resource.Step{ID: id, ReadState: func(context.Context, resource.Observation) (plan.State, error) { return nil, nil }})
+		}
+	}
 	all := needsOf{}
 	for _, c := range planOf(t, rs).Changes { // sorted by dependencies
 		if strings.HasPrefix(c.ID.What(), "etcd-member:") && c.Action != plan.Delete {
@@ -77,7 +84,7 @@ func planNeeds(t *testing.T, in Inputs) needsOf {
 // Masters join one after the other, each after a snapshot and only when its etcd can start. The
 // existing hosts do not wait for them.
 func TestMastersJoinOneAfterTheOther(t *testing.T) {
-	n := planJoining(t, identity.Joiner{Name: "kube-master-2"}, identity.Joiner{Name: "kube-master-3"})
+	n := planJoining(t, cluster.Machine{Name: "kube-master-2"}, cluster.Machine{Name: "kube-master-3"})
 	for _, m := range []string{"kube-master-2", "kube-master-3"} {
 		learner, vote := plan.ID("cluster/etcd-learner:"+m), plan.ID("cluster/etcd-vote:"+m)
 		unit, api := plan.ID(m+"/unit:etcd.service"), plan.ID(m+"/unit:kube-apiserver.service")
@@ -109,7 +116,7 @@ func TestMastersJoinOneAfterTheOther(t *testing.T) {
 // The previous machine is removed after a snapshot, and before another master joins.
 func TestTheFormerMachineGoesFirst(t *testing.T) {
 	const former, node = "cluster/etcd-member:kube-master-1 00000000000000ab", "cluster/former-node:kube-master-1"
-	n := planJoining(t, identity.Joiner{Name: "kube-master-1", Former: &etcd.Member{ID: 0xab, Name: "kube-master-1"}, FormerNode: "uid"})
+	n := planJoining(t, cluster.Machine{Name: "kube-master-1", Master: true, Etcd: &etcd.Member{ID: 0xab, Name: "kube-master-1"}, Node: kube.NodeState{UID: "uid"}})
 	n.has(t, node, "cluster/etcd-snapshot:before kube-master-1", true)
 	n.has(t, former, node, true)
 	n.has(t, former, "kube-master-1/artifact:etcd", true) // not before the new one can start
@@ -122,7 +129,7 @@ func TestTheFormerMachineGoesFirst(t *testing.T) {
 // Learners that never started are removed once, before the first master joins.
 func TestStraysGoFirst(t *testing.T) {
 	n := planNeeds(t, Inputs{Joins: Joins{
-		Joining:       []identity.Joiner{{Name: "kube-master-2"}, {Name: "kube-master-3"}},
+		Joining:       []cluster.Machine{{Name: "kube-master-2"}, {Name: "kube-master-3"}},
 		StaleLearners: []etcd.Member{{ID: 0xab, Learner: true, PeerURLs: []string{"https://10.90.0.99:2380"}}},
 	}})
 	const stray = "cluster/etcd-member:10.90.0.99 00000000000000ab"
@@ -134,11 +141,12 @@ func TestStraysGoFirst(t *testing.T) {
 // A new machine with the name of a previous kube-node gets its Node, and joins, after everything of
 // the previous machine is gone. An existing address block does not verify it.
 func TestNodeAfterTheFormer(t *testing.T) {
-	const gone = plan.ID("kube-node-2/unit:kubelet.service") // only the previous machine makes them wait for that
-	in := Inputs{Joins: Joins{Former: map[string]removal.Former{"kube-node-1": {UID: "u", Gone: []plan.ID{gone}}}}}
+	in := Inputs{Joins: Joins{Former: map[string]cluster.Machine{"kube-node-1": {Name: "kube-node-1", Node: kube.NodeState{UID: "u"}}}}}
 	n := planNeeds(t, in)
-	n.has(t, "cluster/node:kube-node-1", gone, true)
-	n.has(t, "kube-node-1/kubelet:join", gone, true)
+	for _, gone := range []plan.ID{"cluster/former-node:kube-node-1", "cluster/blocks:kube-node-1"} {
+		n.has(t, "cluster/node:kube-node-1", gone, true)
+		n.has(t, "kube-node-1/kubelet:join", gone, true)
+	}
 	step := newBuilder(Inputs{Joins: Joins{Former: in.Former}}).verifyNode(inventory.Host{Name: "kube-node-1"}, nil)
 	if state, err := step.ReadState(t.Context(), resource.Observation{}); state != nil || err != nil {
 		t.Errorf("it is proven by %v, %v", state, err)

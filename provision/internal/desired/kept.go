@@ -13,7 +13,7 @@ import (
 // Kept describes the cluster members that are missing from the inventory. drover keeps them as load balancer
 // backends and BGP neighbors, so that an accidentally omitted inventory file disconnects no host.
 type Kept struct {
-	Members []cluster.Member
+	Members []cluster.Machine
 	// Known are the addresses of all members, including those that are being removed. They identify the BGP
 	// neighbors of a BIG-IP that belong to this cluster.
 	Known []netip.Addr
@@ -65,7 +65,7 @@ func (k Kept) Peering(c *inventory.Cluster, f5 inventory.BigIP) bgp.Peering {
 
 // notInInventory reports whether a member has an address that no host of the inventory has. It compares
 // addresses, because a renamed host may still have a Node under its old name.
-func notInInventory(c *inventory.Cluster, m cluster.Member) bool {
+func notInInventory(c *inventory.Cluster, m cluster.Machine) bool {
 	_, named := c.HostAt(m.Address)
 	return m.Address.IsValid() && !named
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/pki"
-	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/voting"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -116,11 +115,11 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 		b.clusterCA(h) // without an API endpoint, balancer has already added the CA certificate
 	}
 	inputs := slices.Concat(b.files(h, files), b.releases(h, b.nodeReleases, "kubelet"), []plan.Item{ca})
-	// This master replaces another machine, whose etcd member is j.Former.
-	if j := b.joiner(h.Name); j != nil && j.Former != nil {
+	// This master replaces another machine, whose etcd member is j.Etcd.
+	if j := b.joiner(h.Name); j != nil && j.Etcd != nil {
 		// The credentials of a kubelet mark the host as joined. On a new machine they are written
 		// only after the member of the previous machine was removed.
-		needs = append(slices.Clone(needs), voting.RemovalID(j.Name, j.Former.ID))
+		needs = append(slices.Clone(needs), voting.RemovalID(j.Name, j.Etcd.ID))
 	}
 	join, joining := b.join(h, append(slices.Clone(needs), ids(inputs)...))
 	b.add(join)
@@ -243,11 +242,11 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 		},
 	}
 	// If this machine replaces another one (a master here, a worker below), the old Node must be deleted first.
-	if j := b.joiner(h.Name); j != nil && j.FormerNode != "" {
-		return ignoreFormerNode(step, h.Name, removal.Former{UID: j.FormerNode, Gone: []plan.ID{removal.FormerNodeID(h.Name)}})
+	if j := b.joiner(h.Name); j != nil && j.Node.UID != "" {
+		return ignoreFormerNode(step, *j)
 	}
 	if f, replaced := b.Former[h.Name]; replaced {
-		return ignoreFormerNode(step, h.Name, f)
+		return ignoreFormerNode(step, f)
 	}
 	return step
 }

@@ -7,21 +7,10 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
 )
-
-// Joiner is a master that joins an existing etcd cluster.
-type Joiner struct {
-	Name string
-	// Former is the etcd member of the previous machine with this name, and FormerNode the UID of
-	// its Node. Both are removed first. They are nil and empty if there is none.
-	Former     *etcd.Member
-	FormerNode string
-	// Elsewhere means that the previous machine had another address, so that it could still be
-	// running.
-	Elsewhere bool
-}
 
 // Members reports whether all reachable masters are already members, so that none has to join. A member is
 // listed in known, the names of etcd's members, and has a note: the membership file written when a host joins.
@@ -46,11 +35,12 @@ func EmptyMasters(c *inventory.Cluster, seen map[string]facts.Snapshot) (names [
 	return names
 }
 
-// Joining returns the masters that have to join etcd, in order. Replacements come first, because their
-// dead members still count for the quorum. members are those that etcd's quorum confirms; replaced reports
-// whether the operator asked to replace a master.
-func Joining(c *inventory.Cluster, seen map[string]facts.Snapshot, members []etcd.Member, replaced func(name string) bool) ([]Joiner, error) {
-	var out, first []Joiner
+// Joining returns the masters that have to join etcd, in order, each as the cluster knows it until then: by name only,
+// or with the etcd member of the machine that it replaces. Replacements come first, because their dead members still
+// count for the quorum. members are those that etcd's quorum confirms; replaced reports whether the operator asked to
+// replace a master.
+func Joining(c *inventory.Cluster, seen map[string]facts.Snapshot, members []etcd.Member, replaced func(name string) bool) ([]cluster.Machine, error) {
+	var out, first []cluster.Machine
 	var problems diag.Problems
 	for _, h := range c.KubeMasters {
 		snap, reached := seen[h.Name]
@@ -62,7 +52,7 @@ func Joining(c *inventory.Cluster, seen map[string]facts.Snapshot, members []etc
 		case p != nil:
 			p.Host, p.At = h.Name, h.Where.At("address").Ptr()
 			problems = append(problems, *p)
-		case j != nil && j.Former != nil:
+		case j != nil && j.Etcd != nil:
 			first = append(first, *j)
 		case j != nil:
 			out = append(out, *j)
@@ -84,7 +74,7 @@ func StaleLearners(c *inventory.Cluster, members []etcd.Member) []etcd.Member {
 
 // joining returns how one master joins, or nil if it is a member. replaced means that the operator asked to replace
 // it. at and named are the indexes of the etcd members with its address and its name, or -1.
-func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, replaced bool) (*Joiner, *diag.Problem) {
+func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, replaced bool) (*cluster.Machine, *diag.Problem) {
 	at := slices.IndexFunc(members, func(m etcd.Member) bool { return m.At(h.Address) })
 	named := slices.IndexFunc(members, func(m etcd.Member) bool { return m.Name == h.Name })
 	data := hasEtcdData(snap)
@@ -110,15 +100,15 @@ func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, repla
 	case at >= 0 && members[at].Name != "" && !members[at].Learner: // a voting member that has started
 		return nil, nil
 	}
-	return &Joiner{Name: h.Name}, nil
+	return &cluster.Machine{Name: h.Name, Master: true}, nil
 }
 
-// former returns the Joiner for a new machine that replaces the etcd member m. It returns a problem if the machine
+// former returns the previous machine of h, whose etcd member is m. It returns a problem if the new machine
 // has a note (noted) or kubelet credentials, because no earlier state is reused.
-func former(h inventory.Host, snap facts.Snapshot, m etcd.Member, noted bool) (*Joiner, *diag.Problem) {
+func former(h inventory.Host, snap facts.Snapshot, m etcd.Member, noted bool) (*cluster.Machine, *diag.Problem) {
 	joined := hasKubeletCert(snap)
 	if !noted && !joined {
-		return &Joiner{Name: h.Name, Former: &m}, nil
+		return &cluster.Machine{Name: h.Name, Master: true, Etcd: &m}, nil
 	}
 	what := "says that it is a member of the cluster"
 	if !noted {

@@ -72,8 +72,8 @@ func TestWhoJoins(t *testing.T) {
 			var words []string
 			for _, j := range joiners {
 				word := j.Name
-				if j.Former != nil {
-					word += " for " + string(rune('0'+j.Former.ID))
+				if j.Etcd != nil {
+					word += " for " + string(rune('0'+j.Etcd.ID))
 				}
 				words = append(words, word)
 			}

@@ -12,8 +12,8 @@ import (
 
 // Unlisted returns the orphans: cluster members that are not in the inventory. drover leaves them in the cluster,
 // because an accidentally omitted inventory file must not remove hosts.
-func Unlisted(c *inventory.Cluster, members []cluster.Member) []cluster.Member {
-	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool {
+func Unlisted(c *inventory.Cluster, members []cluster.Machine) []cluster.Machine {
+	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Machine) bool {
 		_, named := c.Host(m.Name)
 		return named
 	})
@@ -22,9 +22,9 @@ func Unlisted(c *inventory.Cluster, members []cluster.Member) []cluster.Member {
 // Replaced returns an error if a host of the inventory has the name of a cluster member but appears to be
 // another machine, judging by its address and data. meant reports whether the operator asked to replace or
 // remove a host; in that case an empty machine is accepted.
-func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cluster.Member, meant func(name string) bool) error {
+func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cluster.Machine, meant func(name string) bool) error {
 	var problems diag.Problems
-	byName := map[string]cluster.Member{}
+	byName := map[string]cluster.Machine{}
 	for _, m := range slices.Backward(members) { // of duplicates, the first counts
 		byName[m.Name] = m
 	}
@@ -55,7 +55,7 @@ func empty(snap facts.Snapshot) bool {
 
 // replaced returns a problem if the machine at h's address may not be m, the cluster member with h's name, or if m
 // is an etcd member whose address has changed. snap is the machine's state, and is empty unless reached is set.
-func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Member) *diag.Problem {
+func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Machine) *diag.Problem {
 	noted := HasNote(snap)
 	data := hasEtcdData(snap)
 	moved := m.Address.IsValid() && m.Address != h.Address
@@ -73,14 +73,14 @@ func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Mem
 			Detail:  "It belongs to no cluster, and a member's name does not make it one.",
 			Fix:     back,
 		}
-	case moved && m.Etcd:
+	case moved && m.Etcd != nil:
 		return &diag.Problem{
 			Summary: fmt.Sprintf("etcd knows %s at %s, and the inventory has it at %s", h.Name, m.Address, h.Address),
 			Detail:  "drover cannot move a master to another address: etcd's members find each other by it.",
 			Fix:     back,
 		}
 	// Both must be missing: an interrupted bootstrap leaves etcd data, but no membership file yet.
-	case reached && !noted && !data && m.Etcd:
+	case reached && !noted && !data && m.Etcd != nil:
 		return emptyMemberProblem(h)
 	}
 	return nil

@@ -8,15 +8,16 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/membership"
 )
 
 // known are the members of the settled cluster, as it knows them.
-func known() []cluster.Member {
+func known() []cluster.Machine {
 	ip := netip.MustParseAddr
-	return []cluster.Member{
-		{Name: "m1", Address: ip("10.90.0.11"), Master: true, Etcd: true},
+	return []cluster.Machine{
+		{Name: "m1", Address: ip("10.90.0.11"), Master: true, Etcd: &etcd.Member{}},
 		{Name: "n1", Address: ip("10.90.0.21")},
 		{Name: "n2", Address: ip("10.90.0.22")},
 	}

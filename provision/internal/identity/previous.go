@@ -7,6 +7,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -23,7 +24,7 @@ func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains 
 	case noted: // the machine has a membership file, so it is the current member
 		return false, nil
 	// no Node at this address, so the credentials are leftovers
-	case joined && (remains || NodeElsewhere(node, h.Address)):
+	case joined && (remains || node.IsElsewhere(h.Address)):
 		return false, notEmpty(h, holdsCredentials,
 			fmt.Sprintf("remove what is there, /var/lib/kubelet above all, and run `drover node replace %s` again", h.Name))
 	case joined: // the machine joined, but the run was interrupted before writing the membership file
@@ -56,11 +57,6 @@ func PreviousNode(snap facts.Snapshot, node kube.NodeState) kube.NodeState {
 	return node
 }
 
-// NodeElsewhere reports whether a Node exists and its kubelet has reported another address than at.
-func NodeElsewhere(node kube.NodeState, at netip.Addr) bool {
-	return node.UID != "" && node.Address.IsValid() && node.Address != at
-}
-
 // RunsError is returned if a machine that is to be replaced is still running.
 type RunsError struct {
 	Name string
@@ -72,31 +68,18 @@ func (e *RunsError) Error() string {
 	return fmt.Sprintf("the previous machine at %s is still running: %s; two machines must not have the name %s", e.At, e.What, e.Name)
 }
 
-// IsElsewhere reports whether the machine that the joining master j replaces had another address than at, the new
-// machine's. It checks both j.Former, the previous machine's etcd member, and its Node.
-func (j Joiner) IsElsewhere(at netip.Addr, node kube.NodeState) bool {
-	return j.Former != nil && j.formerAddress() != at || NodeElsewhere(node, at)
-}
-
-// formerAddress returns the address of the previous etcd member, or an invalid one.
-func (j Joiner) formerAddress() netip.Addr {
-	if j.Former == nil {
-		return netip.Addr{}
+// Runs returns a *RunsError if the previous machine of a master is still running: its etcd answers, even
+// without a quorum, or its kubelet reports its status. at is the address of the new machine.
+func Runs(previous cluster.Machine, at netip.Addr, s etcd.Status) error {
+	answers := func(m etcd.MemberStatus) bool {
+		return previous.Etcd != nil && m.ID == previous.Etcd.ID && m.Err == nil
 	}
-	return j.Former.Address()
-}
-
-// Runs returns a *RunsError if the previous machine is still running: its etcd answers, even
-// without a quorum, or its kubelet reports its status. node is the Node of the previous machine, or
-// empty.
-func (j Joiner) Runs(at netip.Addr, s etcd.Status, node kube.NodeState) error {
-	answers := func(m etcd.MemberStatus) bool { return j.Former != nil && m.ID == j.Former.ID && m.Err == nil }
 	if slices.ContainsFunc(s.Members, answers) {
-		return &RunsError{j.Name, j.formerAddress(), "its etcd answers"}
+		return &RunsError{previous.Name, previous.Etcd.Address(), "its etcd answers"}
 	}
 	// If the address is unchanged, heartbeats can only come from the new machine.
-	if node.KubeletAlive && NodeElsewhere(node, at) {
-		return &RunsError{j.Name, node.Address, "its kubelet sends heartbeats"}
+	if node := previous.Node; node.KubeletAlive && node.IsElsewhere(at) {
+		return &RunsError{previous.Name, node.Address, "its kubelet sends heartbeats"}
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -68,16 +69,16 @@ func TestTheMachineBeforeRuns(t *testing.T) {
 		"the new one is at its address":         {was, silent, node(was, true), false, ""},
 		"its kubelet is heard of anywhere else": {was, silent, node(is, true), true, "its kubelet sends heartbeats"},
 	} {
-		j := Joiner{Name: "m2", Former: &former}
-		err := j.Runs(test.at, etcd.Status{Members: []etcd.MemberStatus{other, test.member}}, test.node)
+		m := cluster.Machine{Name: "m2", Node: test.node, Etcd: &former}
+		err := Runs(m, test.at, etcd.Status{Members: []etcd.MemberStatus{other, test.member}})
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if got := j.IsElsewhere(test.at, test.node); got != test.elsewhere {
+		if got := m.IsElsewhere(test.at); got != test.elsewhere {
 			t.Errorf("%s: elsewhere %v", name, got)
 		}
 	}
-	if err := (Joiner{Name: "m2"}).Runs(is, etcd.Status{Members: []etcd.MemberStatus{other}}, node(was, true)); err == nil {
+	if err := Runs(cluster.Machine{Name: "m2", Node: node(was, true)}, is, etcd.Status{Members: []etcd.MemberStatus{other}}); err == nil {
 		t.Error("a machine that is no longer a member, but whose kubelet sends heartbeats, counts as down")
 	}
 }

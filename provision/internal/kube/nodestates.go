@@ -34,6 +34,11 @@ type NodeState struct {
 // Exists reports whether there is such a Node.
 func (n NodeState) Exists() bool { return n.Name != "" }
 
+// IsElsewhere reports whether the Node exists and its kubelet has reported another address than at.
+func (n NodeState) IsElsewhere(at netip.Addr) bool {
+	return n.UID != "" && n.Address.IsValid() && n.Address != at
+}
+
 // NodeState returns the state of one node. A node that does not exist is reported as out of service:
 // cordoned and excluded.
 func (c *Client) NodeState(ctx context.Context, name string) (NodeState, error) {

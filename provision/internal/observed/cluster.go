@@ -52,7 +52,7 @@ func (c *collector) askCluster(ctx context.Context) {
 // askMembers lists the cluster's members by merging the Nodes with the etcd members.
 func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	snapshot := c.State.Access.Snapshot()
-	var nodes []cluster.Member
+	var nodes []cluster.Machine
 	var asked sync.WaitGroup
 	asked.Go(func() {
 		if nodes, c.API.NodesErr = snapshot.Nodes(ctx); c.API.NodesErr == nil {
@@ -62,7 +62,7 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	if c.want.Targets != nil || len(c.Cluster.BigIPs) > 0 {
 		asked.Go(func() { c.API.Peers, c.API.PeersErr = peers(ctx, snapshot, c.Cluster) })
 	}
-	var members []cluster.Member
+	var members []cluster.Machine
 	members, c.Etcd.Err = access.EtcdMembers(ctx)
 	asked.Wait()
 	if c.API.NodesErr == nil {
@@ -117,7 +117,7 @@ func (c *collector) mastersJoin() bool {
 // mastersLeave returns the masters that are being removed.
 func (c *collector) mastersLeave() (names []string) {
 	for _, name := range c.want.Leaving {
-		if c.Machines[name].Role == inventory.RoleMaster {
+		if c.Machines[name].Master {
 			names = append(names, name)
 		}
 	}

@@ -69,7 +69,7 @@ type collector struct {
 // API and etcd. Failures are recorded in the State; the only error returned is an *InterruptedError.
 func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 	c := &collector{Source: s, want: want, wanted: make(chan struct{}), probed: make(chan struct{}), State: &State{
-		Probes: map[string]facts.Snapshot{}, Unreachable: map[string]error{}, Machines: map[string]Machine{}, Made: map[string]Made{},
+		Probes: map[string]facts.Snapshot{}, Unreachable: map[string]error{}, Machines: map[string]Lookup{}, Made: map[string]Made{},
 		API:  API{NodesErr: errNotAsked, LoadErr: errNotAsked, WorkloadsErr: errNotAsked, Serving: errNotAsked},
 		Etcd: Etcd{Disputed: errNotAsked}, Runs: Runs{Err: errNotAsked},
 	}}

@@ -30,7 +30,7 @@ func (c machineFinder) askMachines(ctx context.Context) {
 	}
 	// An etcd member may have no Node.
 	nodes, _ := c.API.Snapshot.Nodes(ctx)
-	known := cluster.Merge(nodes, slices.DeleteFunc(slices.Clone(c.Members), func(m cluster.Member) bool { return !m.Etcd }))
+	known := cluster.Merge(nodes, slices.DeleteFunc(slices.Clone(c.Members), func(m cluster.Machine) bool { return m.Etcd == nil }))
 	for _, name := range c.want.Leaving {
 		c.Machines[name] = c.leaving(ctx, name, known)
 	}
@@ -42,24 +42,17 @@ func (c machineFinder) askMachines(ctx context.Context) {
 }
 
 // leaving looks up a machine that is to be removed, and probes it if the inventory does not list it.
-func (c machineFinder) leaving(ctx context.Context, name string, known []cluster.Member) Machine {
-	m := Machine{Host: inventory.Host{Role: inventory.RoleNode, Name: name, SSH: c.Cluster.SSH, Kubelet: c.Cluster.Kubelet}}
-	if h, listed := c.Cluster.Host(name); listed {
-		m.Host, m.Listed = h, true
+func (c machineFinder) leaving(ctx context.Context, name string, known []cluster.Machine) Lookup {
+	m := Lookup{Machine: cluster.Machine{Name: name}}
+	if i := slices.IndexFunc(known, func(k cluster.Machine) bool { return k.Name == name }); i >= 0 {
+		m.Machine = known[i]
 	}
-	if i := slices.IndexFunc(known, func(k cluster.Member) bool { return k.Name == name }); i >= 0 {
-		m.Member = &known[i]
-		if m.Member.Master {
-			m.Role = inventory.RoleMaster
-		}
-	}
-	machineID := c.MachineID(name)
-	switch {
-	case m.Listed: // in the inventory, so it was probed with the other hosts
+	if h, listed := c.Cluster.Host(name); listed { // it was probed with the other hosts
+		m.Master = m.Master || h.Role == inventory.RoleMaster
 		return m
-	case m.Member != nil: // only the cluster knows it
-		m.Address = m.Member.Address
-	default: // neither knows it; an interrupted removal may have recorded its address
+	}
+	machineID := m.Node.Machine
+	if !m.IsMember() { // the cluster does not know it either; an interrupted removal may have recorded its address
 		m.Remains, m.Err = c.remains(ctx, name)
 		c.askRuns(ctx)
 		if was, begun := history.Unfinished(c.Runs.All, name); begun {
@@ -74,7 +67,7 @@ func (c machineFinder) leaving(ctx context.Context, name string, known []cluster
 		m.Address = netip.Addr{}
 		return m
 	}
-	if snap, err := c.find(ctx, name, m.Host, kube.NodeState{Address: m.Address, Machine: machineID}); err == nil {
+	if snap, err := c.find(ctx, name, inventory.Host{Name: name, Address: m.Address}, kube.NodeState{Address: m.Address, Machine: machineID}); err == nil {
 		c.Probes[name] = snap // for a master, this includes the state of the cluster lock
 	} else {
 		c.Unreachable[name] = err
@@ -84,20 +77,20 @@ func (c machineFinder) leaving(ctx context.Context, name string, known []cluster
 
 // replaced looks up a worker node that is being replaced. It connects to the old machine under
 // PreviousName, unless an inventory host now has that address.
-func (c machineFinder) replaced(ctx context.Context, h inventory.Host) Machine {
-	m := Machine{Host: h, Listed: true}
+func (c machineFinder) replaced(ctx context.Context, h inventory.Host) Lookup {
+	node := c.Node(h.Name)
+	m := Lookup{Machine: cluster.Machine{Name: h.Name, Address: node.Address, Master: node.Master, Node: node}}
 	snap, reached := c.Probes[h.Name]
 	if !reached {
 		return m
 	}
-	node := c.Node(h.Name)
 	if node.UID == "" {
 		m.Remains, m.Err = c.remains(ctx, h.Name)
 	}
 	previous, problem := identity.Former(h, snap, node, m.Remains)
 	// There is no old machine to contact if the Node does not belong to a previous machine, if the new machine is not
 	// empty (problem), or if both have the same address. Previous masters are handled separately.
-	if !previous || problem != nil || !identity.NodeElsewhere(node, h.Address) || node.Master {
+	if !previous || problem != nil || !node.IsElsewhere(h.Address) || node.Master {
 		return m
 	}
 	name := PreviousName(h.Name, node.Address)
@@ -182,16 +175,17 @@ func (s *State) another(c *inventory.Cluster, h inventory.Host, node kube.NodeSt
 	return nil
 }
 
-// Another returns an error if the machine in the inventory is not the cluster member of the same name: it
+// Another returns an error if h, a host to remove, is not the cluster member of the same name: it
 // has no membership file and a different machine-id. Such a machine is not reset, and its state does not
 // describe the member.
-func (s *State) Another(m Machine) error {
-	if !m.Listed || m.Member == nil {
+func (s *State) Another(h inventory.Host) error {
+	m := s.Machines[h.Name]
+	if !m.IsMember() {
 		return nil
 	}
-	if match, _ := (identity.Expected{MachineID: m.Member.Machine}).Compare(s.Probes[m.Name]); match != identity.OtherMachine {
+	if match, _ := (identity.Expected{MachineID: m.Node.Machine}).Compare(s.Probes[m.Name]); match != identity.OtherMachine {
 		return nil
 	}
 	return fmt.Errorf("the machine at %s belongs to no cluster, and is another than %s, which the cluster knows at %s",
-		m.Address, m.Name, m.Member.Address)
+		h.Address, m.Name, m.Address)
 }

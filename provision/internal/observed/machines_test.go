@@ -46,8 +46,8 @@ func TestAddressOfAnUnlistedNodeIsTaken(t *testing.T) {
 		Source: Source{Cluster: &inventory.Cluster{Name: "c", KubeNodes: []inventory.Host{{Name: "n12", Role: inventory.RoleNode, Address: at}}}},
 		State:  &State{Unreachable: map[string]error{}},
 	}
-	m := machineFinder{&c}.leaving(t.Context(), "n9", []cluster.Member{{Name: "n9", Address: at, Master: true}})
-	if m.Listed || m.Member == nil || m.Role != inventory.RoleMaster || m.Address.IsValid() {
+	m := machineFinder{&c}.leaving(t.Context(), "n9", []cluster.Machine{{Name: "n9", Address: at, Master: true, Node: kube.NodeState{Name: "n9"}}})
+	if !m.IsMember() || !m.Master || m.Address.IsValid() {
 		t.Errorf("%+v", m)
 	}
 	if why := c.Unreachable["n9"]; why == nil || !strings.Contains(why.Error(), "at 10.90.0.29, where the cluster knows it, is n12 now") {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
@@ -36,10 +35,10 @@ type State struct {
 	Access   *cluster.Client // cluster client; remains usable after Collect
 	API      API
 	Etcd     Etcd
-	Members  []cluster.Member   // Nodes and etcd members, whether in the inventory or not
-	Masters  []string           // etcd members or, if unavailable, masters with a membership file
-	Machines map[string]Machine // machines being removed or replaced
-	Made     map[string]Made    // what drover has installed on the hosts to reset
+	Members  []cluster.Machine // Nodes and etcd members, whether in the inventory or not
+	Masters  []string          // etcd members or, if unavailable, masters with a membership file
+	Machines map[string]Lookup // machines being removed or replaced
+	Made     map[string]Made   // what drover has installed on the hosts to reset
 	Runs     Runs
 }
 
@@ -84,13 +83,11 @@ type Runs struct {
 	Err error // set if the history was not read
 }
 
-// Machine describes a machine that is being removed or replaced.
-type Machine struct {
-	// Host is the inventory entry. For an unlisted machine, the address comes from the cluster or the run
-	// history, and is invalid if it is unknown or now belongs to another host.
-	inventory.Host
-	Listed bool            // the inventory lists it
-	Member *cluster.Member // its Node or etcd member; nil if it has neither
+// Lookup is the result of looking for a machine that is being removed or replaced.
+type Lookup struct {
+	// Machine is what the cluster has under its name. If the inventory does not list it, its address may also come
+	// from the run history, and is invalid if it now belongs to another host.
+	cluster.Machine
 	// Remains means that its Node is deleted, but pods or Calico address blocks are left, as after an interrupted
 	// removal.
 	Remains bool
@@ -133,7 +130,7 @@ func (s *State) RequireNodes(names ...string) error {
 func (s *State) MachineID(name string) string {
 	for _, m := range s.Members {
 		if m.Name == name {
-			return m.Machine
+			return m.Node.Machine
 		}
 	}
 	return ""

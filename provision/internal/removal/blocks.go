@@ -16,12 +16,14 @@ import (
 // deletion of the node, it finds the blocks in its next scan, every five minutes.
 const releaseLimit = 7 * time.Minute
 
+func blocksID(name string) plan.ID { return id("blocks", name) }
+
 // blocksGone returns the step of a node's removal that waits until Calico's controllers have released the node's
 // address blocks, the parts of the pod CIDR that were assigned to it. The step runs after those in needs. drover does
 // not delete the blocks itself, because it cannot know whether their addresses are still in use.
 func blocksGone(name string, needs ...plan.ID) resource.Step {
 	return resource.Step{
-		ID: id("blocks", name), Needs: needs, Want: nil, Condition: true, OnlyWaits: true,
+		ID: blocksID(name), Needs: needs, Want: nil, Condition: true, OnlyWaits: true,
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			blocks, err := seen.Cluster.Blocks(ctx)
 			if err != nil || len(blocks[name]) == 0 {

@@ -22,8 +22,8 @@ import (
 func (in Inputs) members() []uint64 {
 	var ids []uint64
 	for _, n := range in.Nodes {
-		if n.Member != nil {
-			ids = append(ids, n.Member.ID)
+		if n.Etcd != nil {
+			ids = append(ids, n.Etcd.ID)
 		}
 	}
 	return ids
@@ -39,14 +39,14 @@ func (in Inputs) Snapshot(n Node, needs ...plan.ID) resource.Step {
 // The master's API server must have stopped before, because it needs a running etcd while it shuts down.
 // what describes the member in the plan. The result is needs with the new steps appended.
 func (in Inputs) LeaveEtcd(n Node, what string, add func(resource.Resource) plan.ID, needs []plan.ID) []plan.ID {
-	if n.Member == nil {
+	if n.Etcd == nil {
 		return needs
 	}
 	r := voting.Removal{
-		ID: voting.RemovalID(n.Name, n.Member.ID), Member: *n.Member, What: what, NotLeaders: in.members(),
+		ID: voting.RemovalID(n.Name, n.Etcd.ID), Member: *n.Etcd, What: what, NotLeaders: in.members(),
 		Serial: "etcd", // shared with etcd's units, so that no etcd restarts while the members change
 	}
-	if !n.Member.Learner { // a learner cannot be the leader
+	if !n.Etcd.Learner { // a learner cannot be the leader
 		needs = append(needs, add(r.MoveLeader(n.Name, needs...)))
 	}
 	return append(needs, add(r.Gone(needs...)))
@@ -62,8 +62,8 @@ const redundancyLimit = 15 * time.Second
 func (in Inputs) checkRedundancy(ctx context.Context, w resource.Env, n Node) error {
 	var first []uint64 // the members that are removed up to this one
 	for _, o := range in.Nodes {
-		if o.Member != nil {
-			first = append(first, o.Member.ID)
+		if o.Etcd != nil {
+			first = append(first, o.Etcd.ID)
 		}
 		if o.Name == n.Name {
 			break

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/plan"
@@ -40,9 +41,9 @@ func needs(t *testing.T, rs []resource.Resource, others ...plan.Item) map[plan.I
 }
 
 func master(name string, id uint64, reached bool) Node {
-	n := Node{Name: name, Address: netip.MustParseAddr("10.90.0.12"), Reached: reached, Master: true}
+	n := Node{Machine: cluster.Machine{Name: name, Address: netip.MustParseAddr("10.90.0.12"), Master: true}, Reached: reached}
 	if id != 0 {
-		n.Member = &etcd.Member{ID: id, Name: name}
+		n.Etcd = &etcd.Member{ID: id, Name: name}
 	}
 	return n
 }
@@ -50,7 +51,7 @@ func master(name string, id uint64, reached bool) Node {
 // A master's etcd member is removed after a snapshot, after its API server has stopped, and before
 // its disk is cleaned. The next master follows after the previous one is gone.
 func TestMastersLeaveOneAfterTheOther(t *testing.T) {
-	in := inputs(master("m2", 2, true), Node{Name: "n2", Address: netip.MustParseAddr("10.90.0.22"), Reached: true}, master("m3", 3, true))
+	in := inputs(master("m2", 2, true), Node{Machine: cluster.Machine{Name: "n2", Address: netip.MustParseAddr("10.90.0.22")}, Reached: true}, master("m3", 3, true))
 	const list, forgotten = plan.ID("n1/unit:drover-haproxy.service"), plan.ID("f5-a/bgp:neighbors")
 	in.Lists = []plan.ID{list}
 	s := Of(in, []plan.ID{forgotten})
@@ -106,7 +107,7 @@ func TestMasterThatIsDeadOrGone(t *testing.T) {
 		t.Errorf("no member any more: %q", got)
 	}
 	learner := master("m2", 2, true)
-	learner.Member.Learner = true
+	learner.Etcd.Learner = true
 	if got := ids(learner); slices.Contains(got, "cluster/etcd-lead:m2") || !slices.Contains(got, "cluster/etcd-member:m2 0000000000000002") {
 		t.Errorf("a learner: %q", got)
 	}

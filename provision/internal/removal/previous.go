@@ -16,40 +16,38 @@ import (
 // This file handles the replacement of a machine by a new one with the same node name. The "previous" or "former"
 // machine is the old one.
 
-// Former is the previous machine of a node whose name another machine takes over.
-type Former struct {
-	UID string // UID of its Node; empty if it has been deleted
-	// Machine is the name of drover's SSH connection to the previous machine, as NAME@ADDRESS. It is empty if that
-	// address is unknown or is now the new machine's.
-	Machine string
-	// Gone are the steps that delete the previous Node and wait for the release of its Calico address blocks. The new
-	// Node is created after them. It is only set in the result of the function Of.
-	Gone []plan.ID
-}
-
 // FormerNodeID returns the ID of the step that deletes the Node of a previous machine.
 func FormerNodeID(name string) plan.ID { return id("former-node", name) }
 
-// HasNode reports whether the Node with this name is still that of the previous machine.
-func (f Former) HasNode(ctx context.Context, access *cluster.Client, name string) (bool, error) {
-	state, err := nodeState(ctx, access, name)
-	return err == nil && Node{Former: &f}.isNode(state), err
+// FormerGone returns the IDs of the steps that must finish before a new machine gets a Node with the name of the
+// previous one: the deletion of the old Node and, for a worker, the release of its Calico address blocks.
+func FormerGone(previous cluster.Machine) []plan.ID {
+	if previous.Master {
+		return []plan.ID{FormerNodeID(previous.Name)}
+	}
+	return []plan.ID{FormerNodeID(previous.Name), blocksID(previous.Name)}
 }
 
-// PreviousMaster returns the steps that remove the previous machine of the master j, which joins at address. The steps
+// HasNode reports whether the Node with the name of a previous machine is still that machine's.
+func HasNode(ctx context.Context, access *cluster.Client, previous cluster.Machine) (bool, error) {
+	state, err := nodeState(ctx, access, previous.Name)
+	return err == nil && previous.Owns(state), err
+}
+
+// PreviousMaster returns the steps that remove m, the previous machine of a master that joins at address. The steps
 // run in sequence, and the first one waits for the step after. Unlike a worker node, that machine is not drained, and
 // its address blocks are not waited for: etcd lacks a member until the new machine has joined, and its repair must not
 // depend on pods or Calico.
-func PreviousMaster(j identity.Joiner, address netip.Addr, after plan.ID) (steps []resource.Step) {
+func PreviousMaster(m cluster.Machine, address netip.Addr, after plan.ID) (steps []resource.Step) {
 	add := func(s resource.Step) { steps, after = append(steps, s), s.ID }
-	if j.Elsewhere { // the previous machine had another address, so it may still be running
-		add(previousMasterDown(j, address, after))
+	if m.IsElsewhere(address) { // the previous machine had another address, so it may still be running
+		add(previousMasterDown(m, address, after))
 	}
-	if j.FormerNode != "" { // it still has a Node
-		add(previousMasterNodeDeleted(j, after))
+	if m.Node.UID != "" { // it still has a Node
+		add(previousMasterNodeDeleted(m, after))
 	}
-	if j.Former != nil { // it is still an etcd member
-		member := voting.Removal{ID: voting.RemovalID(j.Name, j.Former.ID), Member: *j.Former, What: "of the previous machine"}
+	if m.Etcd != nil { // it is still an etcd member
+		member := voting.Removal{ID: voting.RemovalID(m.Name, m.Etcd.ID), Member: *m.Etcd, What: "of the previous machine"}
 		add(member.Gone(after))
 	}
 	return steps
@@ -57,11 +55,11 @@ func PreviousMaster(j identity.Joiner, address netip.Addr, after plan.ID) (steps
 
 // previousMasterDown fails unless the previous machine is dead. Two machines must not have the same name:
 // both kubelets would report the status of the same Node.
-func previousMasterDown(j identity.Joiner, address netip.Addr, needs ...plan.ID) resource.Step {
+func previousMasterDown(m cluster.Machine, address netip.Addr, needs ...plan.ID) resource.Step {
 	var confirmed bool // by this run
 	want := plan.State{"heard": "nothing"}
 	return resource.Step{
-		ID: id("former-silent", j.Name), Needs: needs, Want: want,
+		ID: id("former-silent", m.Name), Needs: needs, Want: want,
 		ReadState: func(context.Context, resource.Observation) (plan.State, error) {
 			if !confirmed {
 				return nil, nil
@@ -69,7 +67,7 @@ func previousMasterDown(j identity.Joiner, address netip.Addr, needs ...plan.ID)
 			return want, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
-			err := requireDead(ctx, j.Name, checkPreviousMaster(w.Cluster, j, address), w.Waiting)
+			err := requireDead(ctx, m.Name, checkPreviousMaster(w.Cluster, m, address), w.Waiting)
 			confirmed = err == nil
 			return err
 		},
@@ -87,7 +85,7 @@ func requireDead(ctx context.Context, name string, check func(context.Context) (
 
 // checkPreviousMaster returns a liveness check that uses the etcd member and the heartbeats of a master's
 // previous machine. A missing Node is no proof of death here, because etcd may run without one.
-func checkPreviousMaster(access *cluster.Client, j identity.Joiner, address netip.Addr) func(context.Context) (liveness, error) {
+func checkPreviousMaster(access *cluster.Client, m cluster.Machine, address netip.Addr) func(context.Context) (liveness, error) {
 	return func(ctx context.Context) (liveness, error) {
 		status, err := access.EtcdStatus(ctx)
 		if err != nil {
@@ -97,40 +95,41 @@ func checkPreviousMaster(access *cluster.Client, j identity.Joiner, address neti
 		if err != nil {
 			return liveness{}, err
 		}
-		node, err := api.NodeState(ctx, j.Name)
+		node, err := api.NodeState(ctx, m.Name)
 		if err != nil {
 			return liveness{}, err
 		}
 		// Runs returns an error if the previous machine's etcd answers or its kubelet reports its status.
-		if runs := j.Runs(address, status, node); runs != nil {
+		now := m
+		now.Node = node
+		if runs := identity.Runs(now, address, status); runs != nil {
 			return liveness{evidence: runs.Error()}, nil
 		}
 		// Unless the Node has another address than the new machine, its heartbeats say nothing about the previous one.
-		if !identity.NodeElsewhere(node, address) {
+		if !node.IsElsewhere(address) {
 			return liveness{}, nil
 		}
-		heartbeat, err := api.Heartbeat(ctx, j.Name)
+		heartbeat, err := api.Heartbeat(ctx, m.Name)
 		return liveness{last: heartbeat.Last}, err
 	}
 }
 
 // previousMasterNodeDeleted deletes the Node of a master's previous machine, with the status that its
 // kubelet reported.
-func previousMasterNodeDeleted(j identity.Joiner, needs ...plan.ID) resource.Step {
-	former := Former{UID: j.FormerNode}
+func previousMasterNodeDeleted(m cluster.Machine, needs ...plan.ID) resource.Step {
 	return resource.Step{
-		ID: FormerNodeID(j.Name), Needs: needs,
+		ID: FormerNodeID(m.Name), Needs: needs,
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			if exists, err := former.HasNode(ctx, seen.Cluster, j.Name); !exists {
+			if exists, err := HasNode(ctx, seen.Cluster, m); !exists {
 				return nil, err
 			}
 			return plan.State{"node": "of the previous machine"}, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
-			if exists, err := former.HasNode(ctx, w.Cluster, j.Name); !exists {
+			if exists, err := HasNode(ctx, w.Cluster, m); !exists {
 				return err
 			}
-			return deleteNode(ctx, w.Cluster, j.Name, true)
+			return deleteNode(ctx, w.Cluster, m.Name, true)
 		},
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/bgp"
-	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/reset"
@@ -22,16 +22,17 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Node is a node to remove.
+// Node is a machine to remove, with what decides the steps of its removal.
 type Node struct {
-	Name    string
-	Address netip.Addr // invalid if it is unknown
-	Reached bool       // drover can use its machine over SSH; if not, the machine is not reset
-	Named   bool       // the inventory still lists it
+	// Machine has the address at which it is removed. Its Etcd must come from a member list that the quorum confirms.
+	cluster.Machine
+	Reached bool       // drover can use it over SSH; if not, it is not reset
+	Listed  bool       // the inventory still lists it
 	Made    reset.Host // the units and files to uninstall; set only if Reached
-	Master  bool
-	Member  *etcd.Member // its etcd member; nil if it has none
-	Former  *Former      // set if this is an old machine whose name a new one takes over
+	// Replaced means that a new machine takes over its name. Connection is then the name of drover's SSH connection
+	// to the old one, as NAME@ADDRESS. It is empty if that address is unknown or is now the new machine's.
+	Replaced   bool
+	Connection string
 	// Ended means that an earlier run has already deleted the Node object, so nothing is left to do on the
 	// host.
 	Ended bool
@@ -40,19 +41,19 @@ type Node struct {
 // On returns the name of the SSH connection to the machine that is removed. For a replaced machine that is not the
 // node's name, which already refers to the new machine.
 func (n Node) On() string {
-	if n.Former != nil {
-		return n.Former.Machine
+	if n.Replaced {
+		return n.Connection
 	}
 	return n.Name
 }
 
 // LeavesAddress reports whether the node's IP address is unused after the removal. It is false if a replacement machine
 // may have the same address.
-func (n Node) LeavesAddress() bool { return n.Former == nil || n.Former.Machine != "" }
+func (n Node) LeavesAddress() bool { return !n.Replaced || n.Connection != "" }
 
 // deletionID returns the ID of the step that deletes the Node.
 func (n Node) deletionID() plan.ID {
-	if n.Former != nil { // a new Node with this name follows
+	if n.Replaced { // a new Node with this name follows
 		return FormerNodeID(n.Name)
 	}
 	return id("node", n.Name)
@@ -60,7 +61,7 @@ func (n Node) deletionID() plan.ID {
 
 // isNode reports whether an existing Node is the one to remove.
 func (n Node) isNode(state kube.NodeState) bool {
-	return state.Exists() && (n.Former == nil || n.Former.UID == state.UID)
+	return state.Exists() && (!n.Replaced || n.Owns(state))
 }
 
 // Inputs are the inputs of a removal.
@@ -91,21 +92,21 @@ type Steps struct {
 	Resources              []resource.Resource
 	Drained, Gone, Emptied []plan.ID
 	// Former holds the machines that are being replaced, by node name.
-	Former map[string]Former
+	Former map[string]cluster.Machine
 }
 
 // Of returns the steps that remove nodes. Each node is cordoned, stops announcing Service addresses and is drained.
 // Then its host is reset and its Node deleted. Masters are removed one after the other, in order. forgotten are the
 // steps that remove the nodes from the BIG-IPs' BGP neighbors; the hosts are reset after them.
 func Of(in Inputs, forgotten []plan.ID) Steps {
-	s := Steps{Former: map[string]Former{}}
+	s := Steps{Former: map[string]cluster.Machine{}}
 	add := func(r resource.Resource) plan.ID {
 		s.Resources = append(s.Resources, r)
 		return r.Item().ID
 	}
 	var begin, before []plan.ID // the first etcd snapshot, and the removal of the previous master
 	for _, n := range in.Nodes {
-		if n.Member != nil && len(begin) == 0 {
+		if n.Etcd != nil && len(begin) == 0 {
 			begin = []plan.ID{add(in.Snapshot(n))}
 		}
 	}
@@ -120,7 +121,7 @@ func Of(in Inputs, forgotten []plan.ID) Steps {
 		if n.Master {
 			s.Emptied = append(s.Emptied, drained)
 			needs = slices.Concat(needs, in.Lists, before)
-			if id := voting.SnapshotID(n.Name); n.Member != nil && !slices.Contains(begin, id) {
+			if id := voting.SnapshotID(n.Name); n.Etcd != nil && !slices.Contains(begin, id) {
 				needs = append(needs, add(in.Snapshot(n, before...)))
 			}
 			if n.Reached {
@@ -138,10 +139,8 @@ func Of(in Inputs, forgotten []plan.ID) Steps {
 		gone := add(NodeDeleted(n, needs...))
 		free := add(blocksGone(n.Name, gone))
 		s.Gone = append(s.Gone, gone, free)
-		if n.Former != nil {
-			former := *n.Former
-			former.Gone = []plan.ID{gone, free}
-			s.Former[n.Name] = former
+		if n.Replaced {
+			s.Former[n.Name] = n.Machine
 		}
 		if n.Master {
 			before = []plan.ID{gone}
@@ -163,7 +162,7 @@ func (in Inputs) outOfService(n Node, add func(resource.Resource) plan.ID, needs
 	how := in.Drain
 	// Settle waits until the evicted pods are ready elsewhere. Skip that for a replaced machine that is unreachable:
 	// there may be no room for its pods until the new machine has joined.
-	how.Settle = how.Settle && (n.Former == nil || n.Reached)
+	how.Settle = how.Settle && (!n.Replaced || n.Reached)
 	drain := Drained(n.Name, n.checkMachine, how, append(unserving, cordoned)...)
 	if n.Master { // the next step removes it from all load balancers
 		drain = in.checkRedundancyAfter(drain, n)
@@ -344,7 +343,7 @@ func requireNodeDown(ctx context.Context, w resource.Env, n Node) error {
 	state, err := nodeState(ctx, w.Cluster, n.Name)
 	switch {
 	case err != nil || !n.isNode(state) || !state.KubeletAlive:
-	case n.Former == nil:
+	case !n.Replaced:
 		err = fmt.Errorf("%s sends heartbeats again, but its host was not reset, so its Node was not deleted. Make the host reachable or power it off, then run the same command again", n.Name)
 	default:
 		err = fmt.Errorf("%s sends heartbeats again from its previous machine: power that machine off, or reset it", n.Name)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -24,7 +25,7 @@ func inputs(nodes ...Node) Inputs {
 
 // The order that does not interrupt clients, whatever the order of the inputs.
 func TestOrder(t *testing.T) {
-	n := Node{Name: "n2", Address: netip.MustParseAddr("10.90.0.22"), Reached: true}
+	n := Node{Machine: cluster.Machine{Name: "n2", Address: netip.MustParseAddr("10.90.0.22")}, Reached: true}
 	forgotten := plan.ID("f5-a/bgp:neighbors")
 	s := Of(inputs(n), []plan.ID{forgotten})
 	items := []plan.Item{{ID: forgotten, Needs: s.Drained}}
@@ -63,7 +64,7 @@ func TestOrder(t *testing.T) {
 // If another machine takes over the name, the previous machine is reset at its own address, and its
 // Node has another ID in the plan than the new one.
 func TestOrderBeforeAnother(t *testing.T) {
-	n := Node{Name: "n2", Address: netip.MustParseAddr("10.90.0.22"), Reached: true, Former: &Former{UID: "u", Machine: "n2@10.90.0.22"}}
+	n := Node{Machine: cluster.Machine{Name: "n2", Address: netip.MustParseAddr("10.90.0.22"), Node: kube.NodeState{UID: "u"}}, Reached: true, Replaced: true, Connection: "n2@10.90.0.22"}
 	s := Of(inputs(n), []plan.ID{"f5-a/bgp:neighbors"})
 	var ids []plan.ID
 	for _, r := range s.Resources {
@@ -74,13 +75,13 @@ func TestOrderBeforeAnother(t *testing.T) {
 			t.Errorf("no %s: %v", want, ids)
 		}
 	}
-	if got := s.Former["n2"].Gone; !slices.Equal(got, []plan.ID{"cluster/former-node:n2", "cluster/blocks:n2"}) {
+	if got := FormerGone(s.Former["n2"]); !slices.Equal(got, []plan.ID{"cluster/former-node:n2", "cluster/blocks:n2"}) {
 		t.Errorf("before another: %v", got)
 	}
 	if n.isNode(kube.NodeState{Name: "n2", UID: "another"}) || !n.isNode(kube.NodeState{Name: "n2", UID: "u"}) {
 		t.Error("another's Node is taken for the one to go")
 	}
-	n.Former.Machine = ""
+	n.Connection = ""
 	n.Reached = false
 	for _, r := range Of(inputs(n), nil).Resources {
 		if id := r.Item().ID; id.What() == "reset:drover" {
@@ -92,7 +93,7 @@ func TestOrderBeforeAnother(t *testing.T) {
 // A host that cannot be reached has no steps on it. For a host without an address, no routes are
 // checked.
 func TestUnreachable(t *testing.T) {
-	for _, r := range Of(inputs(Node{Name: "n2"}), nil).Resources {
+	for _, r := range Of(inputs(Node{Machine: cluster.Machine{Name: "n2"}}), nil).Resources {
 		if id := r.Item().ID; id.Host() != plan.ClusterHost {
 			t.Errorf("it has to do with %s", id)
 		}
@@ -100,7 +101,7 @@ func TestUnreachable(t *testing.T) {
 }
 
 func TestWithdrawnIsSeen(t *testing.T) {
-	n := Node{Name: "n2", Address: netip.MustParseAddr("10.90.0.22")}
+	n := Node{Machine: cluster.Machine{Name: "n2", Address: netip.MustParseAddr("10.90.0.22")}}
 	step := inputs(n).routesWithdrawn(n, inventory.BigIP{Name: "f5-a"})
 	for text, want := range map[string]string{
 		"": "none by way of it",

@@ -31,8 +31,8 @@ type Leaving struct {
 func (n Node) Leaving(stuck IfStuck) Leaving {
 	l := Leaving{Name: n.Name, Done: n.deletionID(), Same: n.isNode, IfStuck: stuck, Goal: "removed"}
 	l.Takes = []plan.ID{l.Done, ResetID(n.On()), plan.NewID(n.Name, "control-plane", "stopped")}
-	if n.Member != nil {
-		l.Takes = append(l.Takes, voting.RemovalID(n.Name, n.Member.ID))
+	if n.Etcd != nil {
+		l.Takes = append(l.Takes, voting.RemovalID(n.Name, n.Etcd.ID))
 	}
 	return l
 }

@@ -5,13 +5,15 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/plan"
 )
 
 // The steps that describe a node's state must exist in the removal under the same IDs. With a wrong
 // ID, an interrupted removal would look as if it had not started.
 func TestLeavingNamesWhatThereIs(t *testing.T) {
-	former := Node{Name: "n2", Address: netip.MustParseAddr("10.90.0.22"), Reached: true, Former: &Former{UID: "u", Machine: "n2@10.90.0.22"}}
+	former := Node{Machine: cluster.Machine{Name: "n2", Address: netip.MustParseAddr("10.90.0.22"), Node: kube.NodeState{UID: "u"}}, Reached: true, Replaced: true, Connection: "n2@10.90.0.22"}
 	for _, n := range []Node{master("m2", 2, true), former} {
 		var there []plan.ID
 		for _, r := range Of(inputs(n), nil).Resources {

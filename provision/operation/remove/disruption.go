@@ -36,7 +36,7 @@ func (r *removing) unreachable() (out diag.Problems, alive []string) {
 		}
 		// A node that sends heartbeats but cannot be reset over SSH is refused, and no flag overrides that.
 		switch running := !n.Reached && load.KubeletAlive(n.Name); {
-		case running && n.Former != nil: // Former is set if a new machine takes over the node's name
+		case running && n.Replaced: // a new machine takes over the node's name
 			out = append(out, diag.Problem{Summary: previousStillRunning(n)})
 			continue
 		case running && why == nil: // otherwise it was reported as unreachable above

@@ -24,7 +24,7 @@ import (
 // that is not in the inventory, only the observed state (known, nil at first) shows whether it is a master.
 func (o Options) changesAllBalancers(c *inventory.Cluster, known *observed.State) bool {
 	named := func(h inventory.Host) bool { return o.has(h.Name) }
-	member := func(m cluster.Member) bool { return m.Master && o.has(m.Name) }
+	member := func(m cluster.Machine) bool { return m.Master && o.has(m.Name) }
 	return c.API.Endpoint == "" &&
 		(slices.ContainsFunc(c.KubeMasters, named) || known != nil && slices.ContainsFunc(known.Members, member))
 }
@@ -82,11 +82,11 @@ func (r *removing) checkMasters() error {
 	}
 	for i := range r.p.Leaving {
 		if n := &r.p.Leaving[i]; n.Master {
-			n.Member = n.EtcdMember(members)
+			n.Etcd = n.EtcdMember(members)
 		}
 	}
 	answers := func(n removal.Node) int {
-		if n.Member != nil && slices.ContainsFunc(status.Members, func(m etcd.MemberStatus) bool { return m.ID == n.Member.ID && m.Answers() }) {
+		if n.Etcd != nil && slices.ContainsFunc(status.Members, func(m etcd.MemberStatus) bool { return m.ID == n.Etcd.ID && m.Answers() }) {
 			return 1
 		}
 		return 0
@@ -100,8 +100,8 @@ func (r *removing) checkMasters() error {
 func (r *removing) refuseLeaving(all string, status etcd.Status) error {
 	var ids []uint64
 	for _, n := range r.p.Leaving {
-		if n.Member != nil {
-			ids = append(ids, n.Member.ID)
+		if n.Etcd != nil {
+			ids = append(ids, n.Etcd.ID)
 		}
 	}
 	left := 0

@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/bgp"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/observed"
@@ -200,24 +201,39 @@ func (r *removing) withInventory(steps []resource.Resource) (err error) {
 // toRemove describes one node to remove.
 func (r *removing) toRemove(name string) (removal.Node, error) {
 	m := r.in.Observed.Machines[name]
-	if !m.Listed && m.Member == nil { // neither in the inventory nor in the cluster
-		return r.resumeRemoval(m)
+	h, listed := r.hostOf(m.Machine)
+	if !listed && !m.IsMember() {
+		return r.resumeRemoval(m, h)
 	}
-	n := removal.Node{Name: name, Named: m.Listed, Address: m.Address, Master: m.Role == inventory.RoleMaster}
-	if why := r.in.Observed.Unreachable[name]; why != nil && !m.Listed {
+	n := removal.Node{Machine: m.Machine, Listed: listed}
+	n.Address = h.Address
+	if why := r.in.Observed.Unreachable[name]; why != nil && !listed {
 		if other := (*observed.OtherMachineError)(nil); errors.As(why, &other) {
 			return n, fmt.Errorf("the machine at %s says that it is %s, and not %s: name %[3]s in the inventory, with its address, to remove it", other.Address, other.Is, name)
 		}
 		r.p.Unreachable[name] = why
 	}
 	// If a different machine now has the inventory's address, it must not be reset. The node counts as unreachable.
-	if why := r.in.Observed.Another(m); why != nil {
-		r.p.Unreachable[name], n.Address = why, m.Member.Address
+	if why := r.in.Observed.Another(h); why != nil && listed {
+		r.p.Unreachable[name], n.Address = why, m.Address
 	}
 	if !n.Address.IsValid() && r.p.Unreachable[name] == nil {
 		r.p.Unreachable[name] = unknownAddress(name)
 	}
-	return n, r.recordConnection(&n, m.Host)
+	return n, r.recordConnection(&n, h)
+}
+
+// hostOf returns the inventory's entry for a machine, or one with the inventory's defaults if it is not listed. It
+// is a master if the cluster says so.
+func (r *removing) hostOf(m cluster.Machine) (h inventory.Host, listed bool) {
+	c := r.in.Cluster
+	if h, listed = c.Host(m.Name); !listed {
+		h = inventory.Host{Role: inventory.RoleNode, Name: m.Name, Address: m.Address, SSH: c.SSH, Kubelet: c.Kubelet}
+	}
+	if m.Master {
+		h.Role = inventory.RoleMaster
+	}
+	return h, listed
 }
 
 func unknownAddress(name string) error {
@@ -256,11 +272,11 @@ func (r *removing) installedOn(h inventory.Host) (reset.Host, error) {
 // warnOfRemoval warns about what the operator has to do by hand.
 func (r *removing) warnOfRemoval() {
 	for _, n := range r.p.Leaving {
-		if why := r.gone[n.Name]; why != nil && n.Former == nil {
+		if why := r.gone[n.Name]; why != nil && !n.Replaced {
 			r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s is removed without being reset, so what drover made stays on its disk (%v); it cannot rejoin by itself, because its kubelet creates no Node%s. If another machine joins under that name, both would run as the same node. `drover reset %s` cleans it",
 				n.Name, why, map[bool]string{true: " and etcd rejects its removed member"}[n.Master], n.Name))
 		}
-		if n.Member != nil && r.in.Cluster.API.Endpoint != "" && n.Address.IsValid() {
+		if n.Etcd != nil && r.in.Cluster.API.Endpoint != "" && n.Address.IsValid() {
 			r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("remove %[2]s (%[3]s) from the load balancer %[1]s", r.in.Cluster.API.Endpoint,
 				netip.AddrPortFrom(n.Address, uint16(r.in.Cluster.API.Port)), n.Name)) //nolint:gosec // a validated port
 		}
@@ -314,8 +330,8 @@ func (r *removing) goals() []removal.Leaving {
 // resumeRemoval describes the unfinished removal of a node that is neither in the inventory nor in the cluster.
 // m.Remains means that pods or Calico address blocks of the node are left. The result has Ended set if an earlier
 // run of drover has deleted the Node.
-func (r *removing) resumeRemoval(m observed.Machine) (removal.Node, error) {
-	n := removal.Node{Name: m.Name, Ended: true}
+func (r *removing) resumeRemoval(m observed.Lookup, h inventory.Host) (removal.Node, error) {
+	n := removal.Node{Machine: cluster.Machine{Name: m.Name}, Ended: true}
 	runs := r.in.Observed.Runs
 	_, begun := history.Unfinished(runs.All, m.Name)
 	switch {
@@ -326,7 +342,7 @@ func (r *removing) resumeRemoval(m observed.Machine) (removal.Node, error) {
 	case m.Remains && !begun: // its Node was not deleted by drover
 		n.Ended = false
 		r.p.Unreachable[m.Name] = unknownAddress(m.Name)
-		return n, r.recordConnection(&n, m.Host)
+		return n, r.recordConnection(&n, h)
 	case !begun:
 		return n, errors.Join(fmt.Errorf("neither the inventory nor the cluster has a node %q, so there is nothing to remove: the cluster has %s", m.Name, r.in.Observed.NodeNames()), runs.Err)
 	}
@@ -339,5 +355,5 @@ func (r *removing) resumeRemoval(m observed.Machine) (removal.Node, error) {
 		return n, nil
 	}
 	n.Address = m.Address
-	return n, r.recordConnection(&n, m.Host)
+	return n, r.recordConnection(&n, h)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/operation"
 )
@@ -28,7 +29,7 @@ func TestUnlistedNodeToRemove(t *testing.T) {
 		r := newRemoving(operation.Input{Unreachable: map[string]error{}}, Options{})
 		r.in.Cluster = &inventory.Cluster{Name: "c"}
 		r.in.Observed = &observed.State{
-			Machines:    map[string]observed.Machine{"n9": {Host: inventory.Host{Name: "n9", Address: at}, Member: &cluster.Member{Name: "n9", Address: at}}},
+			Machines:    map[string]observed.Lookup{"n9": {Machine: cluster.Machine{Name: "n9", Address: at, Node: kube.NodeState{Name: "n9"}}}},
 			Unreachable: map[string]error{"n9": test.why},
 		}
 		n, err := r.toRemove("n9")

@@ -6,8 +6,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/removal"
 )
@@ -40,7 +40,7 @@ func (r *removing) findPreviousMachines() error {
 		case problem != nil:
 			problems = append(problems, *problem)
 		case former:
-			n, err := r.previousMachine(h, node)
+			n, err := r.previousMachine(h, m.Machine)
 			if err != nil {
 				return err
 			}
@@ -61,15 +61,15 @@ func (r *removing) findPreviousMachines() error {
 }
 
 // previousMachine describes the removal of a previous machine. drover connects to that machine only if its address
-// differs from that of the new one. n.Former.Machine then names the connection, and is otherwise empty.
-func (r *removing) previousMachine(h inventory.Host, node kube.NodeState) (removal.Node, error) {
-	n := removal.Node{Name: h.Name, Address: node.Address, Former: &removal.Former{UID: node.UID}}
-	if !identity.NodeElsewhere(node, h.Address) {
+// differs from that of the new one. n.Connection then names the connection, and is otherwise empty.
+func (r *removing) previousMachine(h inventory.Host, m cluster.Machine) (removal.Node, error) {
+	n := removal.Node{Machine: m, Replaced: true}
+	if !m.IsElsewhere(h.Address) {
 		return n, nil
 	}
-	n.Former.Machine = observed.PreviousName(h.Name, n.Address)
-	if why := r.in.Observed.Unreachable[n.Former.Machine]; why != nil {
-		r.p.Unreachable[n.Former.Machine] = why
+	n.Connection = observed.PreviousName(h.Name, n.Address)
+	if why := r.in.Observed.Unreachable[n.Connection]; why != nil {
+		r.p.Unreachable[n.Connection] = why
 	}
 	return n, r.recordConnection(&n, h)
 }
@@ -79,7 +79,7 @@ func (r *removing) warnOfPrevious() {
 	for _, n := range r.p.Leaving {
 		// Skip nodes that are not replaced, machines that drover can reach and reset, and those whose Node is
 		// deleted.
-		if n.Former == nil || n.Reached || n.Former.UID == "" {
+		if !n.Replaced || n.Reached || n.Node.UID == "" {
 			continue
 		}
 		why := fmt.Sprintf("the new machine has its address %s", n.Address)
@@ -93,7 +93,7 @@ func (r *removing) warnOfPrevious() {
 // previousStillRunning returns the refusal to replace a node whose previous machine still sends heartbeats.
 func previousStillRunning(n removal.Node) string {
 	where := "and the machine at its address is another, empty one"
-	if n.Former.Machine != "" {
+	if n.Connection != "" {
 		where = fmt.Sprintf("at %s, and drover cannot reach it there to reset it", n.Address)
 	}
 	return fmt.Sprintf("the cluster still receives heartbeats from %s, %s. Two machines must not have one name: power the previous one off, and wait until its Node is not Ready, or make it reachable", n.Name, where)

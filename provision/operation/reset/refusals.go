@@ -94,8 +94,8 @@ func (r *resetting) remainingEtcd() (string, error) {
 		if n := &r.masters[i]; slices.Contains(names, n.Name) {
 			// A member that never started has no name. It must be removed too, because it blocks new
 			// members.
-			if n.Member = n.EtcdMember(state.Etcd.Members); n.Member != nil {
-				leaves[n.Member.ID] = true
+			if n.Etcd = n.EtcdMember(state.Etcd.Members); n.Etcd != nil {
+				leaves[n.Etcd.ID] = true
 			}
 		}
 	}

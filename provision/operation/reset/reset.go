@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/removal"
@@ -96,7 +97,8 @@ func (r *resetting) find() error {
 		if made.Err != nil {
 			return made.Err
 		}
-		n := removal.Node{Name: h.Name, Address: h.Address, Reached: true, Named: true, Made: made.Host, Master: h.Role == inventory.RoleMaster}
+		m := cluster.Machine{Name: h.Name, Address: h.Address, Master: h.Role == inventory.RoleMaster}
+		n := removal.Node{Machine: m, Reached: true, Listed: true, Made: made.Host}
 		if n.Master {
 			r.masters = append(r.masters, n)
 		} else {
@@ -136,8 +138,8 @@ func (r *resetting) reset(n removal.Node, etcd string, needs []plan.ID) plan.ID 
 	}
 	steps := r.in.Removal
 	steps.Nodes = r.masters
-	// n.Member is the master's etcd member, and is set only if the cluster remains. Remove it while it still runs.
-	if n.Member != nil {
+	// n.Etcd is the master's etcd member, and is set only if the cluster remains. Remove it while it still runs.
+	if n.Etcd != nil {
 		needs = []plan.ID{add(steps.Snapshot(n, needs...))}
 		needs = append(needs, add(steps.ControlPlaneStopped(n, needs...)))
 		needs = steps.LeaveEtcd(n, etcd, add, needs)
