@@ -3,6 +3,6 @@
 //
 // Planning only gets a Reader, which has no methods that write, so the types keep a dry run from changing a host.
 //
-// Output parses what read-only scripts (probes) print. Incomplete output is an error, so that something
-// unreported is never mistaken for absent.
+// Read-only scripts (probes) are composed with Header and Sections, and run with Query. Output parses what they
+// print. Incomplete output is an error, so that something unreported is never mistaken for absent.
 package host

@@ -32,11 +32,19 @@ type Section struct {
 // ErrTruncated means that the end marker is missing, so the output may be incomplete.
 var ErrTruncated = errors.New("its output is truncated")
 
+// Err returns an error with the exit code and the standard error, or nil if the exit code is 0.
+func (r Result) Err() error {
+	if r.Exit == 0 {
+		return nil
+	}
+	return fmt.Errorf("exit code %d: %s", r.Exit, strings.TrimSpace(string(r.Stderr)))
+}
+
 // Output parses the output of a script whose marker is mark, such as "@@drover-measure@@ ". It fails if the exit
 // code is not 0, the output is incomplete, or one of the named sections is missing.
 func (r Result) Output(mark string, sections ...string) (Output, error) {
-	if r.Exit != 0 {
-		return Output{}, fmt.Errorf("exit code %d: %s", r.Exit, strings.TrimSpace(string(r.Stderr)))
+	if err := r.Err(); err != nil {
+		return Output{}, err
 	}
 	return ParseOutput(mark, string(r.Stdout), sections...)
 }

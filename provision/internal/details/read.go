@@ -76,11 +76,8 @@ func readCurrent(ctx context.Context, edits []edit, reader func(string) host.Rea
 }
 
 func readFiles(ctx context.Context, h host.Reader, paths []string) ([][]byte, error) {
-	res, err := h.Probe(ctx, host.Cmd{Argv: append([]string{"sh", "-c", readScript, "drover-contents", strconv.Itoa(maxFileSize)}, paths...)})
-	if err != nil {
-		return nil, err
-	}
-	out, err := res.Output(marker)
+	cmd := host.Cmd{Argv: append([]string{"sh", "-c", readScript, "drover-contents", strconv.Itoa(maxFileSize)}, paths...)}
+	out, err := host.Query(ctx, h, "reading files", cmd, func(res host.Result) (host.Output, error) { return res.Output(marker) })
 	if err != nil {
 		return nil, err
 	}

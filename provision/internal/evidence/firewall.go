@@ -22,8 +22,7 @@ type Rule struct {
 func OutgoingRules(ctx context.Context, h host.Reader, port int) []Rule {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
-	const script = "# drover evidence\nPATH=$PATH:/usr/sbin:/sbin\nnft -a list ruleset 2>/dev/null\nexit 0\n"
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script)})
+	res, err := h.Probe(ctx, host.Script{Text: host.Header("evidence") + "nft -a list ruleset 2>/dev/null\nexit 0\n"}.Cmd())
 	if err != nil {
 		return nil
 	}

@@ -22,9 +22,9 @@ const marker = "@@drover-evidence@@ "
 func Unit(ctx context.Context, h host.Reader, unit string, ports ...uint16) string {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
-	script := fmt.Sprintf("# drover evidence\n%s\necho; echo '%[2]sjournal'\n%[3]secho; echo '%[2]slisteners'\nlisteners\necho '%[2]send'\n",
-		survey.ListenersScript(), marker, readJournal(unit))
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script)})
+	script := host.Header("evidence") + survey.ListenersScript() +
+		host.Sections(marker, [2]string{"journal", readJournal(unit)}, [2]string{"listeners", "listeners"})
+	res, err := h.Probe(ctx, host.Script{Text: script}.Cmd())
 	var journal, listeners host.Section
 	if err == nil {
 		journal, err = res.Section(marker, "journal")

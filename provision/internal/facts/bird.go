@@ -2,8 +2,6 @@ package facts
 
 import (
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/droverctl/drover/provision/host"
 )
@@ -36,13 +34,8 @@ const noBIRD = "no BIRD of Calico's runs"
 
 // BIRD returns the output of `birdcl show protocols all` on a host: the state of its BGP sessions.
 func BIRD(ctx context.Context, h host.Reader) (string, error) {
-	script := "# drover bird\nexport LC_ALL=C\n" + askBIRD + "bird\n"
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script)})
-	if err != nil {
-		return "", err
-	}
-	if res.Exit != 0 {
-		return "", fmt.Errorf("%s: query BIRD's sessions: exit code %d: %s", h.Name(), res.Exit, strings.TrimSpace(string(res.Stderr)))
-	}
-	return string(res.Stdout), nil
+	script := host.Script{Text: host.Header("bird") + askBIRD + "bird\n"}
+	return host.Query(ctx, h, "query BIRD's sessions", script.Cmd(), func(res host.Result) (string, error) {
+		return string(res.Stdout), res.Err()
+	})
 }

@@ -117,7 +117,7 @@ func ProbeAfter(ctx context.Context, h host.Reader, s Scope, before string) (Sna
 }
 
 func (p *Prober) probe(ctx context.Context, h host.Reader, s script) (Snapshot, []byte, error) {
-	cmd := host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(s.text)}
+	cmd := host.Script{Text: s.text}.Cmd()
 	buffer, _ := p.buffers.Get().(*[]byte)
 	if buffer == nil {
 		buffer = new(make([]byte, 0, outputSize))
@@ -126,18 +126,16 @@ func (p *Prober) probe(ctx context.Context, h host.Reader, s script) (Snapshot, 
 	if len(s.scope.Digested) > 0 {
 		cmd.Limit = digestLimit
 	}
-	res, err := h.Probe(ctx, cmd)
+	var out host.Output
+	snap, err := host.Query(ctx, h, "probe the host", cmd, func(res host.Result) (_ Snapshot, err error) {
+		defer p.buffers.Put(buffer) // the output is copied
+		if out, err = res.Output(marker, s.sections...); err != nil {
+			return Snapshot{}, err
+		}
+		return parse(out, &p.strings)
+	})
 	if err != nil {
 		return Snapshot{}, nil, err
-	}
-	var snap Snapshot
-	out, err := res.Output(marker, s.sections...)
-	p.buffers.Put(buffer) // out is a copy
-	if err == nil {
-		snap, err = parse(out, &p.strings)
-	}
-	if err != nil {
-		return Snapshot{}, nil, fmt.Errorf("%s: probe the host: %w", h.Name(), err)
 	}
 	snap.Host, snap.Scope = h.Name(), s.scope
 	return snap, []byte(out.Before), nil
@@ -162,7 +160,7 @@ func (s Scope) script(before string) script {
 	var sections []string
 	var b strings.Builder
 	b.Grow(8 << 10)
-	b.WriteString("# drover probe\nexport LC_ALL=C\ncd /\n") // find fails in an unreadable working directory
+	b.WriteString(host.Header("probe") + "cd /\n") // find fails in an unreadable working directory
 	if before != "" {
 		b.WriteString("(\n" + before + ")\n")
 	}

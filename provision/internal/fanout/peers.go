@@ -187,7 +187,7 @@ func (p *Peers) End(ctx context.Context) error {
 	for name, h := range keepers {
 		g.Go(func() error {
 			// If the host cannot be reached, the unit ends with the connection.
-			if _, err := h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script), Limit: endLimit}); err != nil {
+			if _, err := h.Run(ctx, host.Script{Text: script, Limit: endLimit}.Cmd()); err != nil {
 				p.conf.Warn(name, fmt.Sprintf("%s may continue to serve copies for some time: %v", name, err))
 			}
 			return nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -125,13 +124,9 @@ func command(verb, line string) host.Cmd {
 
 // Read returns the records in a host's history.
 func Read(ctx context.Context, h host.Reader) ([]Run, error) {
-	res, err := h.Probe(ctx, command("show", ""))
+	lines, err := host.QuerySection(ctx, h, "reading its history", command("show", ""), "@@drover-history@@ ", "begin")
 	if err != nil {
 		return nil, err
-	}
-	lines, err := res.Section("@@drover-history@@ ", "begin")
-	if err != nil {
-		return nil, fmt.Errorf("%s: reading its history: %w", h.Name(), err)
 	}
 	var runs []Run
 	for line := range strings.Lines(lines.Body) {

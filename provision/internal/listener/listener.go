@@ -33,16 +33,11 @@ func Start(ctx context.Context, h host.Writer, at []netip.AddrPort) (stop func(c
 	for _, a := range at {
 		addresses, sockets = append(addresses, a.String()), append(sockets, inProc(a))
 	}
-	var script strings.Builder
-	script.WriteString("# drover listen\n")
-	for _, v := range [][2]string{
+	header := host.Header("listen", [][2]string{
 		{"prefix", UnitPrefix}, {"unit", unit}, {"seconds", fmt.Sprint(maxLifetime.Seconds())},
 		{"addresses", strings.Join(addresses, " ")}, {"sockets", strings.Join(sockets, " ")}, {"wanted", fmt.Sprint(len(at))},
-	} {
-		fmt.Fprintf(&script, "%s=%s\n", v[0], host.Quote(v[1]))
-	}
-	script.WriteString(listenScript)
-	_, err = h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script.String()), Limit: 15 * time.Second})
+	}...)
+	_, err = h.Run(ctx, host.Script{Text: header + listenScript, Limit: 15 * time.Second}.Cmd())
 	return func(ctx context.Context) error { return stopUnit(ctx, h, unit) }, err
 }
 
@@ -61,7 +56,7 @@ func stopUnit(ctx context.Context, h host.Writer, unit string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 15*time.Second)
 	defer cancel()
 	script := fmt.Sprintf("# drover unlisten\nsystemctl is-active %[1]s.service\nsystemctl stop %[1]s.service 2>/dev/null || :\n", unit)
-	res, err := h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script)})
+	res, err := h.Run(ctx, host.Script{Text: script}.Cmd())
 	if err == nil && strings.TrimSpace(string(res.Stdout)) != "active" {
 		err = ErrEnded
 	}

@@ -54,8 +54,6 @@ type Figures struct {
 
 // Script returns the measurement script for the scope.
 func (s Scope) Script() string {
-	var b strings.Builder
-	b.WriteString("# drover measure\necho\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n") // echo ends any partial line from the shell
 	writes, anyway, peers := "", "", []string{}
 	if s.Writes > 0 {
 		writes = strconv.Itoa(s.Writes)
@@ -66,21 +64,17 @@ func (s Scope) Script() string {
 	for _, p := range s.Peers {
 		peers = append(peers, p.String())
 	}
-	for _, v := range [][2]string{{"marker", marker}, {"writes", writes}, {"seconds", strconv.Itoa(int(writeBudget / time.Second))}, {"anyway", anyway}, {"peers", strings.Join(peers, " ")}, {"pings", strconv.Itoa(Pings)}, {"data", manifests.EtcdDataDir}} {
-		fmt.Fprintf(&b, "%s=%s\n", v[0], host.Quote(v[1]))
-	}
-	return b.String() + script
+	return host.Header("measure", [][2]string{
+		{"marker", marker}, {"writes", writes}, {"seconds", strconv.Itoa(int(writeBudget / time.Second))}, {"anyway", anyway},
+		{"peers", strings.Join(peers, " ")}, {"pings", strconv.Itoa(Pings)}, {"data", manifests.EtcdDataDir},
+	}...) + "echo\n" + script // echo ends any partial line from the shell
 }
 
 // Take measures a host.
 func Take(ctx context.Context, h host.Reader, s Scope) (Figures, error) {
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(s.Script()), Limit: limit})
+	f, err := host.Query(ctx, h, "measuring the host", host.Script{Text: s.Script(), Limit: limit}.Cmd(), parse)
 	if err != nil {
 		return Figures{}, err
-	}
-	f, err := parse(res)
-	if err != nil {
-		return Figures{}, fmt.Errorf("%s: measuring the host: %w", h.Name(), err)
 	}
 	if n := len(f.Writes); s.Writes > 0 && !f.Live && n != s.Writes && (n == 0 || !f.Slow) {
 		f.Unwritten = fmt.Sprintf("%d of %d writes to the disk of %s were made", n, s.Writes, manifests.EtcdDataDir)

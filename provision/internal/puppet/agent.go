@@ -115,28 +115,12 @@ func Query(ctx context.Context, h host.Reader, a Agent, managed bool) (Status, e
 		want, a = "yes", Agent{Program: a.Program} // the path of the catalog must be queried too
 	}
 	at := installOf(a.Program)
-	script := header("# drover puppet look", [][2]string{
+	script := host.Header("puppet look", [][2]string{
 		{"marker", marker}, {"puppet", a.Program}, {"config", at.config}, {"state", at.state}, {"lock", a.RunLock}, {"disabled", a.Lock}, {"managed", want}, {"most", strconv.Itoa(maxCatalog)},
-	}) + stateScript + lookScript
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script), Limit: queryLimit})
-	if err != nil {
-		return Status{}, err
-	}
-	l, err := parse(res, a)
-	if err != nil {
-		return l, fmt.Errorf("%s: query Puppet's agent: %w", h.Name(), err)
-	}
-	return l, nil
-}
-
-// header returns the start of a script: a comment that identifies it, and its variables.
-func header(name string, variables [][2]string) string {
-	var b strings.Builder
-	b.WriteString(name + "\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n")
-	for _, v := range variables {
-		fmt.Fprintf(&b, "%s=%s\n", v[0], host.Quote(v[1]))
-	}
-	return b.String()
+	}...) + stateScript + lookScript
+	return host.Query(ctx, h, "query Puppet's agent", host.Script{Text: script, Limit: queryLimit}.Cmd(), func(res host.Result) (Status, error) {
+		return parse(res, a)
+	})
 }
 
 // parse parses the output of the scripts.

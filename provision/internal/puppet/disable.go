@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
@@ -66,12 +65,12 @@ func (o Hold) Take(ctx context.Context, w host.Writer, a Agent) (Agent, error) {
 
 // disable disables the agent, unless it is disabled already.
 func (o Hold) disable(ctx context.Context, w host.Writer, a Agent) (Status, error) {
-	script := header("# drover puppet hold", [][2]string{
+	script := host.Header("puppet hold", [][2]string{
 		{"marker", marker}, {"lock", a.RunLock}, {"disabled", a.Lock},
 		{"run", o.Run.ID}, {"since", o.Run.Since.UTC().Format(time.RFC3339)}, {"message", o.Run.Reason()},
 		{"note", NotePath}, {"unit", UnitPrefix}, {"seconds", strconv.Itoa(int(o.For.Seconds()))}, {"release", releaseScript},
-	}) + stateScript + "drover() {\n" + holdScript + "}\ndrover\n" // a truncated script does nothing
-	res, err := w.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script), Limit: queryLimit})
+	}...) + stateScript + "drover() {\n" + holdScript + "}\ndrover\n" // a truncated script does nothing
+	res, err := w.Run(ctx, host.Script{Text: script, Limit: queryLimit}.Cmd())
 	if err != nil {
 		return Status{}, fmt.Errorf("disabling Puppet's agent: %w", err)
 	}
@@ -135,7 +134,7 @@ type UnfencedRunner interface {
 func Release(ctx context.Context, c UnfencedRunner, a Agent, run string) error {
 	res, err := c.RunUnfenced(ctx, host.Cmd{Argv: []string{"sh", "-c", releaseScript, "drover-puppet-release", a.Lock, run, NotePath}})
 	if err == nil && res.Exit != 0 {
-		err = fmt.Errorf("%s: enabling Puppet's agent: exit code %d: %s", c.Name(), res.Exit, strings.TrimSpace(string(res.Stderr)))
+		err = fmt.Errorf("%s: enabling Puppet's agent: %w", c.Name(), res.Err())
 	}
 	return err
 }

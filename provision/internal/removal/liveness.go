@@ -118,13 +118,10 @@ func (n Node) checkMachine(ctx context.Context, w resource.Env) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-c", livenessScript, "drover-life", manifests.KubeletUnit}})
+	cmd := host.Cmd{Argv: []string{"sh", "-c", livenessScript, "drover-life", manifests.KubeletUnit}}
+	running, err := host.QuerySection(ctx, h, "check for a running kubelet or containers", cmd, marker, "running")
 	if err != nil {
 		return "", err
-	}
-	running, err := res.Section(marker, "running")
-	if err != nil {
-		return "", fmt.Errorf("%s: check for a running kubelet or containers: %w", n.On(), err)
 	}
 	found := strings.TrimSpace(running.Body)
 	if found == "" {

@@ -117,13 +117,9 @@ func (in Inputs) ControlPlaneStopped(n Node, needs ...plan.ID) resource.Step {
 			if h == nil {
 				return nil, fmt.Errorf("no connection to %s", n.Name)
 			}
-			res, err := h.Probe(ctx, controlPlaneCommand("look"))
+			running, err := host.QuerySection(ctx, h, "check whether its API server is running", controlPlaneCommand("look"), marker, "running")
 			if err != nil {
 				return nil, err
-			}
-			running, err := res.Section(marker, "running")
-			if err != nil {
-				return nil, fmt.Errorf("%s: check whether its API server is running: %w", n.Name, err)
 			}
 			if words := strings.Fields(running.Args); len(words) > 0 {
 				return plan.State{"runs": strings.Join(words, ", ")}, nil

@@ -111,14 +111,10 @@ const marker = "@@drover-reset@@ "
 
 // Look lists what a wipe would remove from the host, and which directories it would keep.
 func (h Host) Look(ctx context.Context, r host.Reader) (traces []Trace, kept []string, err error) {
-	script := h.script("# drover reset look", "echo; echo '"+marker+"traces'\ntraces\necho '"+marker+"end'")
-	res, err := r.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script)})
+	script := host.Script{Text: h.script("# drover reset look", host.Sections(marker, [2]string{"traces", "traces"}))}
+	found, err := host.QuerySection(ctx, r, "looking for what drover made", script.Cmd(), marker, "traces")
 	if err != nil {
 		return nil, nil, err
-	}
-	found, err := res.Section(marker, "traces")
-	if err != nil {
-		return nil, nil, fmt.Errorf("%s: looking for what drover made: %w", h.Name, err)
 	}
 	for line := range strings.Lines(found.Body) {
 		switch kind, name, ok := strings.Cut(strings.TrimSpace(line), " "); {
@@ -137,7 +133,7 @@ const wipeLimit = 10 * time.Minute
 
 // Wipe removes what drover installed and verifies that nothing is left.
 func (h Host) Wipe(ctx context.Context, w host.Writer) error {
-	_, err := w.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(h.script("# drover reset", "wipe")), Limit: wipeLimit})
+	_, err := w.Run(ctx, host.Script{Text: h.script("# drover reset", "wipe"), Limit: wipeLimit}.Cmd())
 	if err != nil {
 		return err
 	}
@@ -158,7 +154,7 @@ func (h Host) Wipe(ctx context.Context, w host.Writer) error {
 func Forget(ctx context.Context, c lock.Conn) error {
 	res, err := c.RunUnfenced(ctx, host.Cmd{Argv: []string{"sh", "-c", forget, "drover-forget"}})
 	if err == nil && res.Exit != 0 {
-		err = fmt.Errorf("%s: removing the fleet's lock: exit code %d: %s", c.Name(), res.Exit, strings.TrimSpace(string(res.Stderr)))
+		err = fmt.Errorf("%s: removing the fleet's lock: %w", c.Name(), res.Err())
 	}
 	return err
 }

@@ -62,7 +62,7 @@ func readChunk(ctx context.Context, master host.Reader, path string, at int64) (
 tail -c "+$2" -- "$1" | head -c "$3"`, "drover-etcd-snapshot-read", path, strconv.FormatInt(at+1, 10), strconv.Itoa(chunkSize),
 	}})
 	if err == nil && res.Exit != 0 {
-		err = fmt.Errorf("%s: reading %s: exit code %d: %s", master.Name(), path, res.Exit, res.Stderr)
+		err = fmt.Errorf("%s: reading %s: %w", master.Name(), path, res.Err())
 	}
 	return res.Stdout, err
 }

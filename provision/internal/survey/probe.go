@@ -3,7 +3,6 @@ package survey
 import (
 	"context"
 	_ "embed"
-	"fmt"
 	"strings"
 	"time"
 
@@ -36,16 +35,11 @@ type Scope struct {
 
 // Script returns the survey script for the scope.
 func (s Scope) Script() string {
-	var b strings.Builder
-	b.WriteString("# drover survey\necho\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n") // echo ends any partial line from the shell
-	for _, v := range []struct {
-		name  string
-		words []string
-	}{{"commands", s.Commands}, {"units", s.Units}, {"names", s.Names}, {"files", s.Files}, {"authorities", authorities()}} {
-		fmt.Fprintf(&b, "%s=%s\n", v.name, host.Quote(strings.Join(v.words, " ")))
-	}
-	fmt.Fprintf(&b, "marker=%s\n%s%s%s", host.Quote(marker), listenersScript, sudoScript, script)
-	return b.String()
+	list := func(words []string) string { return strings.Join(words, " ") }
+	return host.Header("survey", [][2]string{
+		{"commands", list(s.Commands)}, {"units", list(s.Units)}, {"names", list(s.Names)}, {"files", list(s.Files)},
+		{"authorities", list(authorities())}, {"marker", marker},
+	}...) + listenersScript + sudoScript + script
 }
 
 // authorities returns the paths of the cluster's CA certificates.
@@ -60,14 +54,11 @@ func authorities() []string {
 // Probe gathers a host's facts. The host's clock is compared with now.
 func Probe(ctx context.Context, h host.Reader, s Scope, now func() time.Time) (Facts, error) {
 	sent := now()
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(s.Script())})
-	received := now()
+	f, err := host.Query(ctx, h, "surveying the host", host.Script{Text: s.Script()}.Cmd(), func(res host.Result) (Facts, error) {
+		return parse(res, sent, now())
+	})
 	if err != nil {
 		return Facts{}, err
-	}
-	f, err := parse(res, sent, received)
-	if err != nil {
-		return Facts{}, fmt.Errorf("%s: surveying the host: %w", h.Name(), err)
 	}
 	f.Host = h.Name()
 	for _, c := range s.Commands { // record missing commands explicitly

@@ -22,20 +22,10 @@ var sudoScript string
 // Unlogged returns an error if sudo on the host logs input or output, or if that cannot be determined. Call it before
 // transferring secrets. secrets describes the transfer for the error message.
 func Unlogged(ctx context.Context, h host.Reader, secrets string) error {
-	const name, script = "# drover sudo\nexport LC_ALL=C\n", `echo
-echo "` + marker + `sudo ${SUDO_USER:-}"
-sudolist
-echo
-echo "` + marker + `end"
-exit 0
-`
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(name + sudoScript + script)})
+	script := host.Header("sudo") + sudoScript + host.Sections(marker, [2]string{"sudo ${SUDO_USER:-}", "sudolist"})
+	listed, err := host.QuerySection(ctx, h, "asking sudo what it logs", host.Script{Text: script}.Cmd(), marker, "sudo")
 	if err != nil {
 		return err
-	}
-	listed, err := res.Section(marker, "sudo")
-	if err != nil {
-		return fmt.Errorf("%s: asking sudo what it logs: %w", h.Name(), err)
 	}
 	login := listed.Args
 	if login == "" { // logged in as root, without sudo

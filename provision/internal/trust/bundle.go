@@ -67,18 +67,12 @@ var ErrIncomplete = errors.New("it does not hold all of the cluster's keys")
 
 // Read fetches the bundle, including its keys, from a master in one round trip.
 func Read(ctx context.Context, master host.Reader) (*Bundle, error) {
-	res, err := master.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(Script())})
-	if err != nil {
-		return nil, err
-	}
-	if res.Exit != 0 {
-		return nil, fmt.Errorf("%s: reading the cluster's keys: exit code %d", master.Name(), res.Exit)
-	}
-	b, err := Parse(res.Stdout)
-	if err != nil {
-		return nil, fmt.Errorf("%s: reading the cluster's keys: %w", master.Name(), err)
-	}
-	return b, nil
+	return host.Query(ctx, master, "reading the cluster's keys", host.Script{Text: Script()}.Cmd(), func(res host.Result) (*Bundle, error) {
+		if res.Exit != 0 { // not res.Err: nothing that this script prints may get into an error
+			return nil, fmt.Errorf("exit code %d", res.Exit)
+		}
+		return Parse(res.Stdout)
+	})
 }
 
 // Script returns a script that prints a master's bundle for Parse.

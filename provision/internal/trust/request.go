@@ -125,15 +125,9 @@ func ReadPublic(ctx context.Context, master host.Reader, now time.Time) (*Bundle
 	if err != nil {
 		return nil, err
 	}
-	res, err := master.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(r.Script())})
-	if err != nil {
-		return nil, err
-	}
-	b, err := r.Parse(res.Stdout)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", master.Name(), err)
-	}
-	return b, nil
+	return host.Query(ctx, master, "reading the cluster's certificates", host.Script{Text: r.Script()}.Cmd(), func(res host.Result) (*Bundle, error) {
+		return r.Parse(res.Stdout)
+	})
 }
 
 // clientCert is one of drover's client certificates, with its key.

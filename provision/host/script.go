@@ -1,0 +1,107 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// This file has what all probes share: it composes a shell script, runs it on a host, and names the host and the
+// purpose in errors. output.go reads what the script prints.
+
+// Script is a script for a POSIX shell.
+type Script struct {
+	Text  string
+	Limit time.Duration // as Cmd.Limit
+}
+
+// Cmd returns a command that runs the script. The command can be run once.
+func (s Script) Cmd() Cmd {
+	return Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(s.Text), Limit: s.Limit}
+}
+
+// Header returns the start of a script: the comment "# drover NAME", which identifies it, a locale and PATH that do
+// not depend on the user, and variables as pairs of name and value.
+func Header(name string, variables ...[2]string) string {
+	var b strings.Builder
+	b.WriteString("# drover " + name + "\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n")
+	for _, v := range variables {
+		b.WriteString(v[0] + "=" + Quote(v[1]) + "\n")
+	}
+	return b.String()
+}
+
+// Sections returns script lines that print an Output with the marker mark. Each section is a pair: its name with
+// any arguments, in which the shell expands variables, and the commands that print its body. A newline is added to
+// each body, because its last line may lack one.
+func Sections(mark string, sections ...[2]string) string {
+	var b strings.Builder
+	for _, s := range sections {
+		fmt.Fprintf(&b, "echo; echo \"%s%s\"\n%s\n", mark, s[0], s[1])
+	}
+	fmt.Fprintf(&b, "echo; echo \"%send\"\n", mark)
+	return b.String()
+}
+
+// nestedMarker starts the sections that Nested prints.
+const nestedMarker = "@@drover-nested@@ "
+
+// Nested returns lines that run s as a part of another script, which saves a round trip. s runs in a subshell, so
+// its failure does not end the other script. ParseNested reads what the lines print. The scripts must have
+// different markers.
+func (s Script) Nested() string {
+	return "nested() (\n" + s.Text + "\n)\n" + Sections(nestedMarker,
+		[2]string{"stdout", `{ nested_stderr=$(nested 2>&1 >&3 3>&- </dev/null); nested_exit=$?; } 3>&1`},
+		[2]string{"stderr $nested_exit", `printf %s "$nested_stderr"`})
+}
+
+// ParseNested returns the result of a nested script. It fails if text is incomplete.
+func ParseNested(text string) (Result, error) {
+	out, err := ParseOutput(nestedMarker, text)
+	if err != nil {
+		return Result{}, err
+	}
+	stdout, err := out.Section("stdout")
+	if err != nil {
+		return Result{}, err
+	}
+	stderr, err := out.Section("stderr")
+	if err != nil {
+		return Result{}, err
+	}
+	exit, err := strconv.Atoi(stderr.Args)
+	if err != nil {
+		return Result{}, fmt.Errorf("exit code of a nested script: %w", err)
+	}
+	body := func(s Section) []byte { return []byte(strings.TrimSuffix(s.Body, "\n")) }
+	return Result{Stdout: body(stdout), Stderr: body(stderr), Exit: exit}, nil
+}
+
+// Query runs a read-only command on a host and parses its result, as Parse does. If the command could not be run to
+// its end, the transport's error is returned unchanged.
+func Query[T any](ctx context.Context, h Reader, what string, c Cmd, parse func(Result) (T, error)) (T, error) {
+	res, err := h.Probe(ctx, c)
+	if err != nil {
+		var none T
+		return none, err
+	}
+	return Parse(h.Name(), what, res, parse)
+}
+
+// QuerySection is Query for a command of whose Output only one section is needed.
+func QuerySection(ctx context.Context, h Reader, what string, c Cmd, mark, name string) (Section, error) {
+	return Query(ctx, h, what, c, func(r Result) (Section, error) { return r.Section(mark, name) })
+}
+
+// Parse parses the result of a command on the named host. parse must check the exit code, as Result.Output does. If
+// it fails, Parse returns the zero value and the error "HOST: WHAT: CAUSE"; what is the purpose of the command.
+func Parse[T any](name, what string, res Result, parse func(Result) (T, error)) (T, error) {
+	v, err := parse(res)
+	if err != nil {
+		var none T
+		return none, fmt.Errorf("%s: %s: %w", name, what, err)
+	}
+	return v, nil
+}
