@@ -12,7 +12,7 @@ import (
 
 // surveyed simulates the survey script, which gathers facts about a host's OS, hardware and disks for the preflight
 // checks. The answers describe a host that passes them. An empty section means that nothing was found.
-func (h *Host) surveyed(s *hosttest.State, _ hosttest.Call) host.Result {
+func (h *Host) surveyed(s *hosttest.State, c hosttest.Call) host.Result {
 	var out, disks strings.Builder
 	for path, device := range map[string]string{"/": "sda", "/var": "sda", "/opt": "sda", "/var/lib/kubelet": "sda", "/var/lib/containerd": "sda", "/var/lib/etcd": "sdb"} {
 		at := map[string]string{"sda": "/", "sdb": "/var/lib/etcd"}[device]
@@ -26,9 +26,14 @@ func (h *Host) surveyed(s *hosttest.State, _ hosttest.Call) host.Result {
 	if _, there := s.Files[puppetProgram]; there {
 		puppet = "puppet=" + puppetProgram + "\n"
 	}
+	nested := ""
+	if script := between(string(c.Stdin), "\nnested() (\n", "\n)\n"); strings.HasPrefix(script, "# drover puppet look\n") {
+		res := h.puppetProbe(s, hosttest.Call{Stdin: []byte(script)})
+		nested = fmt.Sprintf("%[1]sstdout\n%[2]s\n%[1]sstderr %[3]d\n%[4]s\n%[1]send\n", "@@drover-nested@@ ", res.Stdout, res.Exit, res.Stderr)
+	}
 	now := fmt.Sprintf("%.9f\n", float64(time.Now().UnixNano())/1e9)
 	for _, part := range [][2]string{
-		{"begin", now}, {"os", "ID=debian\nVERSION_ID=12\n"},
+		{"begin", now}, {"nested", nested}, {"os", "ID=debian\nVERSION_ID=12\n"},
 		{"machine", "kernel=6.1\narch=x86_64\nhostname=" + h.Name + "\ncpus=" + strconv.Itoa(cores) + "\nmemory-kib=" + strconv.Itoa(memoryKiB) + "\nswap-kib=" + strconv.FormatInt(h.Swap.Load(), 10) + "\nlogin=root\n" + puppet},
 		{"resolv", "nameserver 10.0.0.53\n"}, {"commands", "ip sysctl nft haproxy conntrack curl systemctl apt-get\n"}, {"cgroup", "2\n"},
 		{"disks", disks.String()}, {"drove", drove},

@@ -40,6 +40,7 @@ type planChecker struct {
 	hosts    surveyor
 	wanted   resource.Set
 	surveyed map[string]Facts // the hosts that the plan changes; nil until a check needs them
+	puppet   *puppetCheck     // what the survey found out about their Puppet agents
 }
 
 // preflight checks the hosts that a plan changes, and the cluster as a whole.
@@ -68,7 +69,7 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 	for name, f := range seen {
 		programs[name] = f.Puppet
 	}
-	in.Puppet = k.hosts.managed(ctx, programs, k.writes(p))
+	in.Puppet = k.puppet.run(ctx, programs)
 	return unwaived(preflight.Check(in)), nil
 }
 
@@ -77,12 +78,14 @@ func unwaived(ps diag.Problems) diag.Problems {
 	return slices.DeleteFunc(ps, func(p diag.Problem) bool { return p.Waived != "" })
 }
 
-// surveyTouched gathers facts from the hosts that the plan changes, once for all checks.
+// surveyTouched gathers facts from the hosts that the plan changes, once for all checks. The same command
+// queries their Puppet agents.
 func (k *planChecker) surveyTouched(ctx context.Context, p plan.Plan) (map[string]Facts, error) {
 	if k.surveyed != nil {
 		return k.surveyed, nil
 	}
-	seen, failed := SurveyHosts(ctx, k.hosts.Source, slices.Sorted(maps.Keys(k.touched(p))))
+	k.puppet = k.puppetCheck(p)
+	seen, failed := k.hosts.survey(ctx, slices.Sorted(maps.Keys(k.touched(p))), k.puppet)
 	if len(failed) > 0 { // unexpected: these hosts were reachable during planning
 		return nil, errors.Join(slices.Collect(maps.Values(failed))...)
 	}

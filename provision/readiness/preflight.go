@@ -142,13 +142,22 @@ func (s surveyor) reachable(ctx context.Context, facts map[string]Facts, unreach
 
 // SurveyHosts gathers facts in parallel from those of the named hosts that are connected.
 func SurveyHosts(ctx context.Context, s observed.Source, names []string) (seen map[string]Facts, failed map[string]error) {
+	return surveyor{s}.survey(ctx, names, nil)
+}
+
+// survey is SurveyHosts. With the same command it queries the Puppet agents that check knows of. check may be nil.
+func (s surveyor) survey(ctx context.Context, names []string, check *puppetCheck) (seen map[string]Facts, failed map[string]error) {
 	commands := append(ospackage.Commands(ospackage.Of(s.Cluster)), "systemctl", "apt-get", "dnf")
 	scope := survey.Scope{Commands: commands, Units: preflight.Units(), Names: preflight.Names(s.Cluster), Files: preflight.Files(s.Cluster)}
 	seen, failed = map[string]Facts{}, map[string]error{}
 	var mu sync.Mutex
 	names = slices.DeleteFunc(names, func(name string) bool { return !s.Fleet.Connected(name) })
 	s.Fleet.Each(names, func(_ int, name string) error {
-		f, err := survey.Probe(ctx, s.Fleet.Reader(name), scope, s.Now)
+		query := check.script(name)
+		f, answer, err := survey.ProbeWith(ctx, s.Fleet.Reader(name), scope, s.Now, query)
+		if err == nil && query.Text != "" {
+			check.read(name, answer)
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/catalog"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/preflight"
@@ -21,37 +22,87 @@ import (
 
 // puppetManaged reports the Puppet-managed resources that a plan would change.
 func (k *planChecker) puppetManaged(ctx context.Context, p plan.Plan) (diag.Problems, error) {
-	touched, programs := k.touched(p), map[string]string{}
-	for name := range touched {
-		programs[name] = puppet.Program(k.State.Probes[name])
-	}
+	check := k.puppetCheck(p)
 	in := preflight.Inputs{Cluster: k.Cluster, Facts: map[string]Facts{}, Now: k.hosts.Now()}
-	in.Puppet = k.hosts.managed(ctx, programs, k.writes(p))
+	in.Puppet = check.run(ctx, check.programs)
 	for name := range in.Puppet {
 		in.Facts[name] = Facts{Host: name}
 	}
 	return unwaived(preflight.CheckPuppet(in)), context.Cause(ctx)
 }
 
-// managed compares each host's Puppet catalog with drover's claims: the files, units, packages and sysctls
-// that drover would change there. programs has the path of each host's Puppet agent. Hosts without one are
-// skipped.
-func (s surveyor) managed(ctx context.Context, programs map[string]string, claims map[string]catalog.Claims) map[string]preflight.Puppet {
-	out := map[string]preflight.Puppet{}
-	var mu sync.Mutex
-	hosts := slices.DeleteFunc(s.Fleet.Names(), func(name string) bool { return programs[name] == "" })
-	s.Fleet.Each(hosts, func(_ int, name string) error {
-		l, err := puppet.Query(ctx, s.Fleet.Reader(name), puppet.Agent{Program: programs[name]}, true)
-		if err == nil {
-			s.Fleet.KnowAgent(name, l.Agent)
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		out[name] = preflight.Puppet{
-			Conflicts: catalog.Conflicts(l.Managed.Managed, claims[name]), From: l.Managed.From, Why: l.Managed.Why, Err: err,
-		}
+// puppetCheck returns the check of the hosts that a plan changes. The probes have found their agents.
+func (k *planChecker) puppetCheck(p plan.Plan) *puppetCheck {
+	programs := map[string]string{}
+	for name := range k.touched(p) {
+		programs[name] = puppet.Program(k.State.Probes[name])
+	}
+	return &puppetCheck{hosts: k.hosts, programs: programs, claims: k.writes(p)}
+}
+
+// puppetCheck compares each host's Puppet catalog with drover's claims: the files, units, packages and sysctls
+// that drover would change there. It keeps only the conflicts, because catalogs are large.
+type puppetCheck struct {
+	hosts    surveyor
+	programs map[string]string // by host, the path of its Puppet as known before the survey; "" for none
+	claims   map[string]catalog.Claims
+
+	mu    sync.Mutex
+	found map[puppetOn]preflight.Puppet
+}
+
+// puppetOn is a Puppet program on a host.
+type puppetOn struct{ host, program string }
+
+// script returns the script that queries a host's agent during the survey. It is empty if the host is not known to
+// have an agent, or if c is nil.
+func (c *puppetCheck) script(name string) host.Script {
+	if c == nil || c.programs[name] == "" {
+		return host.Script{}
+	}
+	return puppet.ManagedScript(c.programs[name])
+}
+
+// read records the result of a host's script.
+func (c *puppetCheck) read(name string, res host.Result) {
+	l, err := puppet.ParseManaged(name, c.programs[name], res)
+	c.record(puppetOn{name, c.programs[name]}, l, err)
+}
+
+// record compares an agent's resources with the claims. err is the error of the query.
+func (c *puppetCheck) record(on puppetOn, l puppet.Status, err error) {
+	if err == nil {
+		c.hosts.Fleet.KnowAgent(on.host, l.Agent)
+	}
+	conflicts := catalog.Conflicts(l.Managed.Managed, c.claims[on.host])
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.found == nil {
+		c.found = map[puppetOn]preflight.Puppet{}
+	}
+	c.found[on] = preflight.Puppet{Conflicts: conflicts, From: l.Managed.From, Why: l.Managed.Why, Err: err}
+}
+
+// run returns the result for each connected host with an agent. programs has the path of each host's Puppet, or "".
+// It queries the agents that the survey did not, such as one that was installed after the probes.
+func (c *puppetCheck) run(ctx context.Context, programs map[string]string) map[string]preflight.Puppet {
+	f := c.hosts.Fleet
+	names := slices.DeleteFunc(f.Names(), func(name string) bool { return programs[name] == "" })
+	left := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		_, queried := c.found[puppetOn{name, programs[name]}]
+		return queried
+	})
+	f.Each(left, func(_ int, name string) error {
+		l, err := puppet.Query(ctx, f.Reader(name), puppet.Agent{Program: programs[name]}, true)
+		c.record(puppetOn{name, programs[name]}, l, err)
 		return nil
 	})
+	out := map[string]preflight.Puppet{}
+	for _, name := range names {
+		if p, queried := c.found[puppetOn{name, programs[name]}]; queried {
+			out[name] = p
+		}
+	}
 	return out
 }
 
@@ -146,5 +197,6 @@ func (s surveyor) managedOnNewHosts(ctx context.Context, seen map[string]Facts) 
 		c.Units = slices.Compact(c.Units)
 		claims[name] = c
 	}
-	return s.managed(ctx, programs, claims), context.Cause(ctx)
+	check := puppetCheck{hosts: s, claims: claims}
+	return check.run(ctx, programs), context.Cause(ctx)
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -172,6 +173,26 @@ func TestWhatPuppetManagesIsNotWritten(t *testing.T) {
 	said(t, f, 0, "apply", "--auto-approve")
 	says(t, said(t, f, 0, "plan"), "nothing to do")
 	free(t, f)
+}
+
+// The survey's command also reads the catalog. An agent that was installed after the probes is queried by itself.
+func TestTheSurveyReadsTheCatalog(t *testing.T) {
+	t.Parallel()
+	f := fleettest.New(t, drover, fleettest.Config{Masters: 1, Nodes: 1})
+	const conflict = `{"type":"File","title":"/var/lib/kubelet/config.yaml","file":"/k8s.pp","line":12,"parameters":{"ensure":"file"}}`
+	master, node := f.Host("kube-master-1"), f.Host("kube-node-1")
+	master.InstallPuppet(conflict)
+	node.InstallPuppet(conflict)
+	program := node.Machine.State().Files["/usr/bin/puppet"]
+	node.Machine.Edit(func(s *hosttest.State) { delete(s.Files, "/usr/bin/puppet") })
+	node.Machine.Precede("# drover survey", func(s *hosttest.State, _ hosttest.Call) { s.Files["/usr/bin/puppet"] = program })
+	var ofMaster, ofNode atomic.Int32
+	master.Machine.Precede("# drover puppet look", func(*hosttest.State, hosttest.Call) { ofMaster.Add(1) })
+	node.Machine.Precede("# drover puppet look", func(*hosttest.State, hosttest.Call) { ofNode.Add(1) })
+	says(t, said(t, f, 1, "apply", "--auto-approve"), "puppet-managed  kube-master-1, kube-node-1", "nothing was touched")
+	if ofMaster.Load() != 0 || ofNode.Load() != 1 {
+		t.Errorf("the agents were queried with %d and %d commands of their own, want 0 and 1", ofMaster.Load(), ofNode.Load())
+	}
 }
 
 // A host's fact tells what it is, and moves when that host does and no other.

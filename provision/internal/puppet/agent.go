@@ -110,21 +110,40 @@ const (
 
 // Query reads the state of a host's agent. If managed is set, it also reads which resources the agent manages.
 func Query(ctx context.Context, h host.Reader, a Agent, managed bool) (Status, error) {
+	if managed {
+		a = Agent{Program: a.Program} // the path of the catalog must be queried too
+	}
+	return host.Query(ctx, h, querying, a.script(managed).Cmd(), a.parse)
+}
+
+// ManagedScript returns the script with which Query reads the resources that an agent manages, for a caller that
+// runs it as a part of another command. program is the path of the host's Puppet.
+func ManagedScript(program string) host.Script { return Agent{Program: program}.script(true) }
+
+// ParseManaged parses the result of ManagedScript on the named host.
+func ParseManaged(name, program string, res host.Result) (Status, error) {
+	return host.Parse(name, querying, res, Agent{Program: program}.parse)
+}
+
+// querying describes the query in errors.
+const querying = "query Puppet's agent"
+
+// script returns the script that prints the agent's state and, if managed is set, its resources.
+func (a Agent) script(managed bool) host.Script {
 	want := ""
 	if managed {
-		want, a = "yes", Agent{Program: a.Program} // the path of the catalog must be queried too
+		want = "yes"
 	}
 	at := installOf(a.Program)
-	script := host.Header("puppet look", [][2]string{
-		{"marker", marker}, {"puppet", a.Program}, {"config", at.config}, {"state", at.state}, {"lock", a.RunLock}, {"disabled", a.Lock}, {"managed", want}, {"most", strconv.Itoa(maxCatalog)},
-	}...) + stateScript + lookScript
-	return host.Query(ctx, h, "query Puppet's agent", host.Script{Text: script, Limit: queryLimit}.Cmd(), func(res host.Result) (Status, error) {
-		return parse(res, a)
-	})
+	header := host.Header("puppet look", [][2]string{
+		{"marker", marker}, {"puppet", a.Program}, {"config", at.config}, {"state", at.state},
+		{"lock", a.RunLock}, {"disabled", a.Lock}, {"managed", want}, {"most", strconv.Itoa(maxCatalog)},
+	}...)
+	return host.Script{Text: header + stateScript + lookScript, Limit: queryLimit}
 }
 
 // parse parses the output of the scripts.
-func parse(res host.Result, a Agent) (Status, error) {
+func (a Agent) parse(res host.Result) (Status, error) {
 	l := Status{Agent: a}
 	agent, err := res.Section(marker, "agent")
 	if err != nil {

@@ -406,7 +406,7 @@ func (m machine) lookWith(t *testing.T, at install, managed string) Status {
 	if err != nil || out.Exit != 0 {
 		t.Fatalf("%v: %s", err, out.Stderr)
 	}
-	l, err := parse(out, Agent{})
+	l, err := Agent{}.parse(out)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -474,7 +474,7 @@ func TestABrokenPuppetIsAnError(t *testing.T) {
 			t.Errorf("%v, want %q in it", err, want)
 		}
 	}
-	if _, err := parse(host.Result{Stdout: []byte(marker + "agent\nboot x\n")}, Agent{}); err == nil {
+	if _, err := (Agent{}).parse(host.Result{Stdout: []byte(marker + "agent\nboot x\n")}); err == nil {
 		t.Error("an answer without its end is taken")
 	}
 }

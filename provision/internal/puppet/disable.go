@@ -74,7 +74,7 @@ func (o Hold) disable(ctx context.Context, w host.Writer, a Agent) (Status, erro
 	if err != nil {
 		return Status{}, fmt.Errorf("disabling Puppet's agent: %w", err)
 	}
-	l, err := parse(res, a)
+	l, err := a.parse(res)
 	if err == nil && !l.Disabled {
 		err = errors.New("the agent is not disabled")
 	}

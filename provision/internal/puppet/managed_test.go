@@ -1,11 +1,14 @@
 package puppet
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
+	"reflect"
 	"strings"
 	"testing"
 
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/catalog"
 )
 
@@ -53,6 +56,30 @@ include hard
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+// Nested in another script, the query gives the same answer, and the same error.
+func TestManagedScriptNested(t *testing.T) {
+	for program, from := range map[string]string{played: "catalog", "#!/bin/sh\necho broken >&2; exit 1\n": ""} {
+		m := newMachine(t, t.TempDir(), program)
+		text := `{"resources":[{"type":"File","title":"/etc/motd"}]}`
+		if err := os.WriteFile(m.path("client_data/catalog/node.example.net.json"), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		want, wantErr := Query(t.Context(), m, m.agent(), true)
+		out, err := m.run(t.Context(), host.Script{Text: ManagedScript(m.agent().Program).Nested()}.Cmd())
+		if err != nil {
+			t.Fatal(err)
+		}
+		res, err := host.ParseNested(string(out.Stdout))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := ParseManaged(m.Name(), m.agent().Program, res)
+		if got.Managed.From != from || !reflect.DeepEqual(got, want) || fmt.Sprint(err) != fmt.Sprint(wantErr) {
+			t.Errorf("got %+v, %v\nwant %+v, %v", got, err, want, wantErr)
+		}
 	}
 }
 

@@ -63,6 +63,7 @@ func (p *parser) section(name, body string) (err error) {
 		p.begin, err = parseUnixTime(body)
 	case "finish":
 		p.finish, err = parseUnixTime(body)
+	case "nested": // the output of another script, which ProbeWith reads
 	case "os":
 		kv := pairs(body)
 		p.OS = OS{ID: kv["ID"], Version: kv["VERSION_ID"], Name: kv["PRETTY_NAME"]}

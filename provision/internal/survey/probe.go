@@ -34,12 +34,15 @@ type Scope struct {
 }
 
 // Script returns the survey script for the scope.
-func (s Scope) Script() string {
+func (s Scope) Script() string { return s.script(":\n") }
+
+// script returns the survey script, which also runs the given lines.
+func (s Scope) script(meanwhile string) string {
 	list := func(words []string) string { return strings.Join(words, " ") }
 	return host.Header("survey", [][2]string{
 		{"commands", list(s.Commands)}, {"units", list(s.Units)}, {"names", list(s.Names)}, {"files", list(s.Files)},
 		{"authorities", list(authorities())}, {"marker", marker},
-	}...) + listenersScript + sudoScript + script
+	}...) + listenersScript + sudoScript + "meanwhile() {\n" + meanwhile + "}\n" + script
 }
 
 // authorities returns the paths of the cluster's CA certificates.
@@ -53,18 +56,41 @@ func authorities() []string {
 
 // Probe gathers a host's facts. The host's clock is compared with now.
 func Probe(ctx context.Context, h host.Reader, s Scope, now func() time.Time) (Facts, error) {
+	f, _, err := ProbeWith(ctx, h, s, now, host.Script{})
+	return f, err
+}
+
+// limit is the timeout of a survey.
+const limit = time.Minute
+
+// ProbeWith is like Probe, but runs another read-only script with the same command, unless that is empty. It
+// returns the result of that script; an exit code other than 0 there does not fail the survey.
+func ProbeWith(ctx context.Context, h host.Reader, s Scope, now func() time.Time, other host.Script) (Facts, host.Result, error) {
+	both := host.Script{Text: s.Script(), Limit: limit + other.Limit}
+	if other.Text != "" {
+		both.Text = s.script(other.Nested())
+	}
+	var result host.Result
 	sent := now()
-	f, err := host.Query(ctx, h, "surveying the host", host.Script{Text: s.Script()}.Cmd(), func(res host.Result) (Facts, error) {
-		return parse(res, sent, now())
+	f, err := host.Query(ctx, h, "surveying the host", both.Cmd(), func(res host.Result) (Facts, error) {
+		f, err := parse(res, sent, now())
+		if err != nil || other.Text == "" {
+			return f, err
+		}
+		nested, err := res.Section(marker, "nested")
+		if err == nil {
+			result, err = host.ParseNested(nested.Body)
+		}
+		return f, err
 	})
 	if err != nil {
-		return Facts{}, err
+		return Facts{}, host.Result{}, err
 	}
 	f.Host = h.Name()
 	for _, c := range s.Commands { // record missing commands explicitly
 		f.Commands[c] = f.Commands[c] || false
 	}
-	return f, nil
+	return f, result, nil
 }
 
 // clock estimates the clock offset as NTP does. begin and finish are the host's times, sent and received the local ones. The

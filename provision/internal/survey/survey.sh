@@ -5,6 +5,9 @@ section() { echo; echo "$marker$1"; } # a file's last line may lack its end
 
 section begin; now
 
+# Between the two readings of the clock, so that its duration does not count as an offset.
+section nested; meanwhile
+
 section os; cat /etc/os-release 2>/dev/null
 
 section machine

@@ -247,3 +247,14 @@ func TestTheScriptOnlyLooks(t *testing.T) {
 		t.Errorf("%v: %s", err, errs.String())
 	}
 }
+
+// Another script neither fails the survey nor, by its duration, makes the host's clock less certain.
+func TestProbeWith(t *testing.T) {
+	f, res, err := ProbeWith(t.Context(), local{}, Scope{}, time.Now, host.Script{Text: "marker=other; sleep 2; echo out; echo no >&2; exit 3"})
+	if err != nil || f.CPUs == 0 || string(res.Stdout) != "out\n" || string(res.Stderr) != "no" || res.Exit != 3 {
+		t.Fatalf("%v, %d CPUs, %+v", err, f.CPUs, res)
+	}
+	if f.Clock.Error >= time.Second {
+		t.Errorf("the clock is known to within %s", f.Clock.Error)
+	}
+}
