@@ -121,7 +121,7 @@ func enter(namespace string) error {
 type Components struct {
 	Sets []struct {
 		Set       string     `json:"set"`
-		State     string     `json:"state"` // "built" or "missing"
+		State     string     `json:"state"` // "built", "downloaded" or "missing"
 		Artifacts []Artifact `json:"artifacts"`
 		Images    []Image    `json:"images"`
 	} `json:"sets"`

@@ -26,12 +26,16 @@ type builder struct {
 
 // planned is a set with its place in the cache.
 type planned struct {
-	recipe recipe
-	key    string // hash of the recipe's inputs
-	dir    string
-	wanted bool    // false if it is only a dependency
-	record *record // the manifest of the cached set; nil if the set is not cached
+	recipe   recipe
+	key      string // hash of the recipe's inputs
+	dir      string
+	download bool    // whether this is the downloaded copy
+	wanted   bool    // false if it is only a dependency
+	record   *record // the manifest of the cached set; nil if the set is not cached
 }
+
+// onlyToBuild reports whether the set is only a dependency of builds, with nothing to download.
+func (p planned) onlyToBuild() bool { return len(p.recipe.releases)+len(p.recipe.images) == 0 }
 
 // build builds the missing sets one at a time, because the compiler already uses all CPUs.
 func (b builder) build(ctx context.Context) (Set, error) {
@@ -69,6 +73,15 @@ func (b builder) build(ctx context.Context) (Set, error) {
 
 // plan returns the requested sets, and the dependencies of those that are not cached.
 func (b builder) plan() ([]planned, error) {
+	all, err := b.lookUp(b.options.Download != nil)
+	if err != nil {
+		return nil, err
+	}
+	return b.choose(all)
+}
+
+// lookUp returns the place of every set in the cache, and what is there: its downloaded or its compiled copy.
+func (b builder) lookUp(download bool) ([]planned, error) {
 	all := make([]planned, 0, len(b.recipes))
 	keys := map[string]string{}
 	for _, r := range b.recipes {
@@ -76,18 +89,18 @@ func (b builder) plan() ([]planned, error) {
 		for _, n := range r.needs {
 			needs = append(needs, keys[n])
 		}
-		key, err := r.key(b.goTool.Version, needs, b.options.Download != nil)
+		key, err := r.key(b.goTool.Version, needs, download)
 		if err != nil {
 			return nil, err
 		}
 		keys[r.name] = key
-		p := planned{recipe: r, key: key, dir: b.cache.setDir(r.name, key)}
+		p := planned{recipe: r, key: key, dir: b.cache.setDir(r.name, key), download: download}
 		if p.record, err = load(p.dir); err != nil {
 			return nil, err
 		}
 		all = append(all, p)
 	}
-	return b.choose(all)
+	return all, nil
 }
 
 // choose drops the sets that are neither requested nor needed to compile a requested one. Without Options.Only, all
@@ -118,8 +131,8 @@ func (b builder) choose(all []planned) ([]planned, error) {
 	}
 	var sets []planned
 	for _, p := range all {
-		if b.options.Download != nil && len(p.recipe.releases)+len(p.recipe.images) == 0 {
-			continue // a build dependency, with nothing to download
+		if b.options.Download != nil && p.onlyToBuild() {
+			continue
 		}
 		if required[p.recipe.name] {
 			sets = append(sets, p)
@@ -220,21 +233,44 @@ func explain(r recipe, download bool, err error) error {
 	return fmt.Errorf("component set %s %s: %w", r.name, r.version, err)
 }
 
-// list reports for each requested set whether a compiled copy is cached. It builds nothing.
+// list reports for each requested set whether a compiled or else a downloaded copy is cached. It builds nothing.
 func (b builder) list(ctx context.Context) ([]Status, error) {
-	var err error
-	if b.goTool, err = gotool.Find(ctx); err != nil {
+	all, err := b.lookUp(true)
+	if err != nil {
 		return nil, err
 	}
-	sets, err := b.plan()
+	var noGo error // Go's version is part of the key of a compiled copy
+	if b.goTool, noGo = gotool.Find(ctx); noGo == nil {
+		compiled, err := b.lookUp(false)
+		if err != nil {
+			return nil, err
+		}
+		for i, p := range compiled {
+			if p.record != nil || all[i].record == nil {
+				all[i] = p
+			}
+		}
+	}
+	for i, p := range all {
+		if p.record == nil && p.onlyToBuild() { // it is only missed if a set that needs it is missing
+			all[i].recipe.optional = true
+		}
+	}
+	sets, err := b.choose(all)
 	if err != nil {
 		return nil, err
 	}
 	out := make([]Status, 0, len(sets))
 	for _, p := range sets {
 		s := Status{Set: p.recipe.name, Version: p.recipe.version, Key: p.key, Dir: p.dir, State: Missing}
-		if p.record != nil {
+		switch {
+		case p.record != nil:
 			s.State, s.Took, s.Artifacts, s.Images = Built, p.record.Took, p.record.Artifacts, p.record.Images
+			if p.download {
+				s.State = Downloaded
+			}
+		case noGo != nil: // it may be compiled
+			return nil, noGo
 		}
 		out = append(out, s)
 	}

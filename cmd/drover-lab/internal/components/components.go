@@ -97,10 +97,11 @@ type Event struct {
 // State is whether a set is in the cache.
 type State string
 
-// A set is built, or missing.
+// A set is built (compiled), downloaded, or missing.
 const (
-	Built   State = "built"
-	Missing State = "missing"
+	Built      State = "built"
+	Downloaded State = "downloaded"
+	Missing    State = "missing"
 )
 
 // Status describes the cache entry of one set.
@@ -126,8 +127,8 @@ func Build(ctx context.Context, cache Cache, o Options) (Set, error) {
 	return b.build(ctx)
 }
 
-// List reports for each of the named sets whether a compiled copy is cached, in build order. Without names it lists
-// all sets that a lab needs.
+// List reports for each of the named sets whether a compiled or else a downloaded copy is cached, in build order.
+// Without names it lists all sets that a lab needs. It needs Go, unless all of those sets are downloaded.
 func List(ctx context.Context, cache Cache, only ...string) ([]Status, error) {
 	all, err := recipes(lab.Components)
 	if err != nil {

@@ -3,6 +3,7 @@ package components_test
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -54,6 +55,40 @@ func TestDownload(t *testing.T) {
 	srv.Close()
 	if _, err := components.DownloadToy(t.Context(), cache, from, releases, images); err != nil {
 		t.Errorf("second call: %v", err)
+	}
+}
+
+// A downloaded set is not missing, nor is what only compiling it needs.
+func TestListShowsDownloadedSets(t *testing.T) {
+	built, releases, _, err := components.BuildToy(t.Context(), components.Cache{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	srv := httptest.NewServer(mirror.Files(built, ""))
+	t.Cleanup(srv.Close)
+	cache := components.Cache{Dir: t.TempDir()}
+	expect := func(want string) {
+		t.Helper()
+		sets, err := components.ListToy(t.Context(), cache, releases, nil)
+		got := ""
+		for _, s := range sets {
+			got += fmt.Sprintf("%s %s %d;", s.Set, s.State, len(s.Artifacts))
+		}
+		if err != nil || got != want {
+			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
+	}
+	expect("tool missing 0;toy missing 0;")
+	if _, err := components.DownloadToy(t.Context(), cache, components.Download{Mirror: srv.URL}, releases, nil); err != nil {
+		t.Fatal(err)
+	}
+	expect("toy downloaded 2;")
+
+	// Without Go, a downloaded set is known, but not whether another is compiled.
+	t.Setenv("PATH", "")
+	expect("toy downloaded 2;")
+	if sets, err := components.ListToy(t.Context(), components.Cache{Dir: t.TempDir()}, releases, nil); err == nil {
+		t.Errorf("without Go and without downloads: %+v", sets)
 	}
 }
 

@@ -21,3 +21,9 @@ func BuildToy(ctx context.Context, cache Cache) (Set, []Release, []string, error
 func ReachableToy(ctx context.Context, d Download, files []Release, images []string) error {
 	return d.reachable(ctx, []recipe{{name: "toy", version: "1.0.0", releases: files, images: images}})
 }
+
+// ListToy lists the set of DownloadToy, and a set that is only needed to compile it.
+func ListToy(ctx context.Context, cache Cache, files []Release, images []string) ([]Status, error) {
+	r := recipe{name: "toy", version: "1.0.0", releases: files, images: images, needs: []string{"tool"}}
+	return builder{cache: cache, recipes: []recipe{{name: "tool", version: "1.0.0"}, r}}.list(ctx)
+}

@@ -50,7 +50,7 @@ func (l Labs) components(ctx context.Context, o UpOptions) (components.Set, erro
 			return components.Build(ctx, cache, components.Options{Download: from})
 		}
 	}
-	// Otherwise serve the compiled components that happen to be cached.
+	// Otherwise serve the components that happen to be cached.
 	sets, err := components.List(ctx, cache)
 	if err != nil {
 		return components.Set{}, err
