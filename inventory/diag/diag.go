@@ -128,6 +128,11 @@ func (ps Problems) HasErrors() bool {
 	return slices.ContainsFunc(ps, Problem.Stops)
 }
 
+// Concern reports whether one of the problems is that of the named host.
+func (ps Problems) Concern(host string) bool {
+	return slices.ContainsFunc(ps, func(p Problem) bool { return p.Host == host })
+}
+
 // Sort sorts the problems by position. Those without a position come last. Problems at the same
 // position keep their order.
 func (ps Problems) Sort() {

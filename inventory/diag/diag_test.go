@@ -53,6 +53,17 @@ func TestRender(t *testing.T) {
 	}
 }
 
+func TestParagraph(t *testing.T) {
+	for want, p := range map[string]diag.Problem{
+		"wrong":                                  {Summary: "wrong", Host: "web-1", At: at("a.hcl", 1, 1, 2)},
+		"wrong\nBecause.\nAnd so.\nfix: do this": {Summary: "wrong", Detail: "Because.\nAnd so.", Fix: "do this"},
+	} {
+		if got := p.Paragraph(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestSort(t *testing.T) {
 	ps := diag.Problems{
 		{Summary: "nowhere 1"},

@@ -3,6 +3,7 @@ package diag
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -29,16 +30,31 @@ func (p Problem) render(b *strings.Builder) {
 		fmt.Fprintf(b, "  %s | %s\n", number, printable(p.Source))
 		fmt.Fprintf(b, "  %s | %s\n", gutter, underline(p.Source, *p.At))
 	}
-	for _, line := range strings.Split(p.Detail, "\n") {
-		if line != "" {
-			fmt.Fprintf(b, "  %s\n", printable(line))
-		}
+	for _, line := range p.notes() {
+		fmt.Fprintf(b, "  %s\n", printable(line))
 	}
-	if p.Waived != "" {
-		fmt.Fprintf(b, "  waived: %s\n", printable(p.Waived))
-	} else if p.Fix != "" {
-		fmt.Fprintf(b, "  fix: %s\n", printable(p.Fix))
+}
+
+// Paragraph returns the text, the detail, and the fix or the waiver, each on lines of its own. Unlike Render, it has
+// no position, severity or indentation.
+func (p Problem) Paragraph() string {
+	return strings.Join(append([]string{p.Text()}, p.notes()...), "\n")
+}
+
+// notes returns the lines that follow the summary: those of the detail, and the advice.
+func (p Problem) notes() []string {
+	return slices.DeleteFunc(append(strings.Split(p.Detail, "\n"), p.Advice()), func(line string) bool { return line == "" })
+}
+
+// Advice returns "waived: REASON" for a waived problem, and otherwise "fix: FIX", or "" if there is no fix.
+func (p Problem) Advice() string {
+	switch {
+	case p.Waived != "":
+		return "waived: " + p.Waived
+	case p.Fix != "":
+		return "fix: " + p.Fix
 	}
+	return ""
 }
 
 // underline returns the line of ^ that marks r below the source line. Tabs are kept because their

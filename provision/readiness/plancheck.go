@@ -23,15 +23,28 @@ type PlanCheck struct {
 	// Name, such as "preflight", names both the drover command that runs the check on the whole cluster and
 	// the inventory block in which its problems can be waived. It is empty if there is neither.
 	Name string
+	// Heading is the line above its problems, if any.
+	Heading string
+	// Err is the cause of a run that the check stops, unless a problem has a cause of its own. It may be nil.
+	Err error
 	// Run finds all problems. Preview finds those that need no further survey of the hosts.
 	Run, Preview func(context.Context, plan.Plan) (diag.Problems, error)
 }
+
+// CapacityHeading is the line above capacity problems in the output of other commands than `drover capacity`.
+const CapacityHeading = "capacity (`drover capacity` shows all checks)"
+
+// ErrCapacity means that a capacity check stopped a run.
+var ErrCapacity = errors.New("not enough capacity")
 
 // PlanChecks returns the capacity and preflight checks for a plan. found is the observed state, and wanted the
 // desired resources, from which the plan was made.
 func PlanChecks(source observed.Source, found assess.Result, wanted resource.Set) []PlanCheck {
 	k := &planChecker{Result: found, hosts: surveyor{source}, wanted: wanted}
-	return []PlanCheck{{"capacity", k.capacity, k.previewCapacity}, {"preflight", k.preflight, k.puppetManaged}}
+	return []PlanCheck{
+		{Name: "capacity", Heading: CapacityHeading, Err: ErrCapacity, Run: k.capacity, Preview: k.previewCapacity},
+		{Name: "preflight", Run: k.preflight, Preview: k.puppetManaged},
+	}
 }
 
 // planChecker checks one plan.

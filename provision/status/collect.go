@@ -42,7 +42,7 @@ type Observation struct {
 func (o *Observation) Status(ctx context.Context) Status {
 	out := Status{
 		SchemaVersion: 1, Cluster: o.Cluster.Name, Standing: cmp.Or(string(o.State.Phase), "unknown"),
-		Refusals: append([]Refusal{}, o.Refusals...), Strangers: []string{}, Problems: []string{},
+		Refusals: refusals(o.Refusals), Strangers: []string{}, Problems: []string{},
 	}
 	nodes, err := o.nodeStates()
 	out.API = Health{OK: err == nil, Text: "ready"}
@@ -273,7 +273,7 @@ func (o *Observation) differences(ctx context.Context) Differences {
 		out.Why = err.Error()
 		return out
 	}
-	refused := func(c plan.Change) bool { return assess.IsRefused(o.Refusals, c.ID.Host()) }
+	refused := func(c plan.Change) bool { return o.Refusals.Concern(c.ID.Host()) }
 	p.Changes = slices.DeleteFunc(p.Changes, refused)
 	out.Things = len(p.Changes)
 	for _, c := range p.Pending() {

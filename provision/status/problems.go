@@ -105,7 +105,7 @@ func (s Status) findProblems() []string {
 			add("%s: it is unreachable: %s", h.Name, h.Unreachable)
 			continue
 		}
-		if assess.IsRefused(s.Refusals, h.Name) || h.isBare() && h.Node.Why == NoNode { // already reported
+		if s.isRefused(h.Name) || h.isBare() && h.Node.Why == NoNode { // already reported
 			continue
 		}
 		if h.isBare() && !h.isNew() {
@@ -160,7 +160,7 @@ func (s Status) findProblems() []string {
 	out = append(out, s.sessions().Problems()...)
 	for _, h := range s.Hosts {
 		switch units := h.unstarted(); {
-		case len(units) == 0 || assess.IsRefused(s.Refusals, h.Name):
+		case len(units) == 0 || s.isRefused(h.Name):
 		case s.API.OK && h.Node.Why == NoNode && h.isNew():
 			add(missingNode, h.Name)
 		default:
@@ -191,7 +191,7 @@ func (s Status) findProblems() []string {
 func (s Status) sessions() BGPStatus {
 	reported, isNew := map[string]bool{}, s.newHosts()
 	for _, h := range s.Hosts {
-		reported[h.Name] = h.Unreachable != "" || h.isBare() || h.isNew() || s.networkFails(h) || assess.IsRefused(s.Refusals, h.Name)
+		reported[h.Name] = h.Unreachable != "" || h.isBare() || h.isNew() || s.networkFails(h) || s.isRefused(h.Name)
 	}
 	b := s.BGP
 	b.BigIPs, b.Mesh = slices.Clone(b.BigIPs), nil

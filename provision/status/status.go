@@ -1,10 +1,11 @@
 package status
 
 import (
+	"slices"
 	"time"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -114,5 +115,22 @@ type Pending struct {
 	Reason string      `json:"reason"`
 }
 
-// Refusal is a reason why drover would refuse to change the cluster.
-type Refusal = assess.Refusal
+// Refusal is a reason why drover would refuse to change the cluster: a diag.Problem in the status's JSON.
+type Refusal struct {
+	Host string `json:"host,omitempty"` // empty unless it concerns a single host
+	Text string `json:"text"`           // includes the fix
+}
+
+// refusals returns the problems as a list that is not nil.
+func refusals(ps diag.Problems) []Refusal {
+	list := make([]Refusal, len(ps))
+	for i, p := range ps {
+		list[i] = Refusal{p.Host, p.Paragraph()}
+	}
+	return list
+}
+
+// isRefused reports whether one of the refusals concerns a host.
+func (s Status) isRefused(host string) bool {
+	return slices.ContainsFunc(s.Refusals, func(r Refusal) bool { return r.Host == host })
+}

@@ -26,7 +26,7 @@ Exit code 0: no problems; 2: there are problems; 69: a host is unreachable.`,
 			return inspect(c.Context(), a, func(o *status.Observation) (bool, error) {
 				// Refusals are the reasons why `drover apply` would refuse to run. They count as problems.
 				for _, r := range o.Refusals {
-					a.view.Warn("%s", r.Text)
+					a.view.Warn("%s", r.Paragraph())
 				}
 				s := o.BGP(c.Context())
 				return len(s.Problems())+len(o.Refusals) == 0, a.view.BGP(s, format)

@@ -9,6 +9,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // This file defines drover's exit codes and maps errors to them. The "fleet's lock" is the cluster-wide lock that
@@ -111,6 +112,8 @@ func exitCode(ctx context.Context, err error) int {
 		return exitAuth
 	case errors.As(err, &unreachable), errors.As(err, &unasked):
 		return exitUnreachable
+	case errors.Is(err, readiness.ErrCapacity):
+		return exitCapacity
 	}
 	return exitError
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 // runChecks runs the checks that precede a change: those of the operation itself, preflight and capacity. It prints
@@ -18,9 +19,9 @@ func (r *runner) runChecks(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.app.view.Found(check.Name, problems)
+		r.app.view.Found(check, problems)
 		if problems.HasErrors() {
-			return refusal(r.done, check.Name, problems)
+			return refusal(r.done, check, problems)
 		}
 	}
 	return nil
@@ -39,25 +40,22 @@ func (r *runner) previewChecks(ctx context.Context, command string) error {
 	return nil
 }
 
-// refusal returns the error for a run that failed the named check, with instructions for waiving the check in
+// refusal returns the error for a run that failed a check, with instructions for waiving the check in
 // the inventory. done is the verb of the message, as in "not removed". Flags that override a problem have
 // already been printed with it.
-func refusal(done, check string, problems diag.Problems) error {
+func refusal(done string, check readiness.PlanCheck, problems diag.Problems) error {
 	problems = slices.DeleteFunc(slices.Clone(problems), func(p diag.Problem) bool { return !p.Stops() })
 	text, code := fmt.Sprintf("not %s, and nothing was touched: fix what FAILs", cmp.Or(done, "applied")), exitError
-	if check != "" { // the operation's own check has no name, and cannot be waived
+	if check.Name != "" { // the operation's own check has no name, and cannot be waived
 		text += fmt.Sprintf(", or waive it in the inventory with a reason: %s { waive %q { … } } (`drover %[1]s --help`)",
-			check, problems[0].Code)
-	}
-	if check == "capacity" {
-		code = exitCapacity
+			check.Name, problems[0].Code)
 	}
 	// An underlying error, such as an unreachable host, decides the exit code.
 	var causes []error
 	for _, p := range problems {
 		causes = append(causes, p.Err)
 	}
-	if cause := errors.Join(causes...); cause != nil {
+	if cause := cmp.Or(errors.Join(causes...), check.Err); cause != nil {
 		code = exitCode(context.Background(), cause)
 	}
 	return codeError{code, errors.New(text)}

@@ -127,9 +127,6 @@ func checksText(checks []readiness.CapacityCheck) string {
 	return b.String()
 }
 
-// capacityTitle is the heading of capacity problems in the output of other commands.
-const capacityTitle = "\ncapacity (`drover capacity` shows all checks)\n"
-
 // capacityChecksJSON adds to each check its position in the inventory, as text.
 func capacityChecksJSON(checks []readiness.CapacityCheck) []capacityJSON {
 	out := []capacityJSON{}

@@ -108,7 +108,7 @@ func (v View) Preflight(s readiness.Survey, found diag.Problems, f Format) error
 	}
 	text, judged := problemsText(found), readiness.CapacityProblems(s.Capacity)
 	if len(judged) > 0 {
-		text += capacityTitle + problemsText(judged)
+		text += headed(readiness.CapacityHeading, judged)
 	}
 	if text != "" {
 		text += "\n"

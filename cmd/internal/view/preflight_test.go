@@ -43,10 +43,10 @@ func TestPreflightText(t *testing.T) {
 	}
 	var errs bytes.Buffer
 	v := view.View{Err: &errs}
-	if v.Found("preflight", nil); errs.Len() > 0 {
+	if v.Found(readiness.PlanCheck{Name: "preflight"}, nil); errs.Len() > 0 {
 		t.Errorf("nothing was found, and it says %q", errs.String())
 	}
-	v.Found("preflight", found[:len(found)-1])
+	v.Found(readiness.PlanCheck{Name: "preflight"}, found[:len(found)-1])
 	golden(t, "preflight-apply.txt", errs.Bytes())
 }
 

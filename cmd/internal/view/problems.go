@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/readiness"
 	"github.com/droverctl/drover/provision/report"
 )
 
@@ -27,16 +28,12 @@ func (v View) Problems(ps diag.Problems) {
 
 // Found shows the problems that a check, such as "preflight" or "capacity", found during a command such as
 // apply.
-func (v View) Found(check string, ps diag.Problems) {
+func (v View) Found(check readiness.PlanCheck, ps diag.Problems) {
 	for _, p := range groupProblems(ps) {
-		v.problem(p.Problem, p.line(check))
-	}
-	title := "\n"
-	if check == "capacity" {
-		title = capacityTitle
+		v.problem(p.Problem, p.line(check.Name))
 	}
 	if len(ps) > 0 && v.Log != LogJSON {
-		fmt.Fprint(v.Err, v.clean(title+problemsText(ps)))
+		fmt.Fprint(v.Err, v.clean(headed(check.Heading, ps)))
 	}
 }
 
@@ -106,19 +103,27 @@ func (p onHosts) line(check string) string {
 	return strings.TrimPrefix(name+": "+p.Text(), ": ")
 }
 
+// headed is an empty line, the heading if there is one, and the problems.
+func headed(heading string, ps diag.Problems) string {
+	if heading != "" {
+		heading += "\n"
+	}
+	return "\n" + heading + problemsText(ps)
+}
+
 // problemsText is a paragraph for each problem.
 func problemsText(ps diag.Problems) string {
 	var b strings.Builder
 	for _, p := range groupProblems(ps) {
-		last := "fix: " + p.Fix
-		if p.Waived != "" {
+		last := p.Advice()
+		if p.Waived != "" { // the first line says "waived" already
 			last = "because: " + p.Waived
 		}
 		lines := []string{strings.Trim(p.Code+"  "+listed(p.hosts), " "), p.Text(), p.Detail, last}
 		if p.Source != "" { // quote the line of the inventory
 			lines = slices.Insert(lines, 2, place(p.At)+": "+strings.TrimSpace(p.Source))
 		}
-		lines = slices.DeleteFunc(lines, func(l string) bool { return l == "" || l == "fix: " })
+		lines = slices.DeleteFunc(lines, func(l string) bool { return l == "" })
 		fmt.Fprintf(&b, "%s  %s\n", outcome(p.Problem), strings.Join(lines, "\n      "))
 	}
 	return b.String()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/readiness"
 )
 
 func found() diag.Problems {
@@ -29,7 +30,7 @@ func TestProblems(t *testing.T) {
 		show func(view.View)
 		want string
 	}{
-		{"found", func(v view.View) { v.Found("preflight", found()) }, `
+		{"found", func(v view.View) { v.Found(readiness.PlanCheck{Name: "preflight"}, found()) }, `
 FAIL  swap-on  m1, n1
       swap is on
       fix: ` + "`swapoff -a`" + `
@@ -51,7 +52,7 @@ warning: preflight mesh-size: 90 hosts
 warning: preflight capacity-waiver-idle: it waives nothing
 warning: preflight of n2: it is slow
 `},
-		{"none", func(v view.View) { v.Found("", nil); v.Foretold("apply", "", nil) }, ""},
+		{"none", func(v view.View) { v.Found(readiness.PlanCheck{Name: ""}, nil); v.Foretold("apply", "", nil) }, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var errs bytes.Buffer
@@ -61,7 +62,7 @@ warning: preflight of n2: it is slow
 		})
 	}
 	var errs bytes.Buffer
-	view.View{Err: &errs, Log: view.LogJSON}.Found("capacity", found())
+	view.View{Err: &errs, Log: view.LogJSON}.Found(readiness.PlanCheck{Name: "capacity"}, found())
 	var kinds []string
 	for line := range strings.Lines(errs.String()) {
 		var e struct{ Kind, Host, Text string }

@@ -2,6 +2,7 @@ package assess
 
 import (
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/etcd"
@@ -30,7 +31,7 @@ type Result struct {
 
 	// Refusals are the reasons why drover would not change the cluster. They and CannotPlan are set only with
 	// Request.Inspect; otherwise they are returned as errors.
-	Refusals   []Refusal
+	Refusals   diag.Problems
 	CannotPlan error // why the cluster cannot be compared with the inventory
 }
 

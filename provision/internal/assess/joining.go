@@ -96,7 +96,7 @@ func (a *assessor) findJoiningMasters() error {
 // emptyMasters returns the masters that have nothing installed yet and that this run would install.
 func (a *assessor) emptyMasters() []string {
 	return slices.DeleteFunc(identity.EmptyMasters(a.Scope.Remaining(a.Cluster), a.State.Probes), func(name string) bool {
-		return !a.Scope.Targets[name] || IsRefused(a.Refusals, name)
+		return !a.Scope.Targets[name] || a.Refusals.Concern(name)
 	})
 }
 
