@@ -1,4 +1,4 @@
-// Package listing formats long lists and sizes, so that all messages show them in the same way.
+// Package listing formats long lists, long texts and sizes, so that all messages show them in the same way.
 package listing
 
 import (
@@ -35,6 +35,14 @@ func FirstFunc[T any](items []T, most int, format func(T) string) []string {
 		out = append(out, fmt.Sprintf("and %d more", more))
 	}
 	return out
+}
+
+// Cut returns text, or its first most characters and "…" if it has more.
+func Cut(text string, most int) string {
+	if r := []rune(text); len(r) > most {
+		return string(r[:most]) + "…"
+	}
+	return text
 }
 
 // Count formats a number with a noun whose plural ends in s: "1 host", "2 hosts".

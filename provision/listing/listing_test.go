@@ -41,3 +41,11 @@ func TestFirstFuncFormatsOnlyWhatIsShown(t *testing.T) {
 		t.Errorf("%q, with %d calls", got, calls)
 	}
 }
+
+func TestCut(t *testing.T) {
+	for text, want := range map[string]string{"": "", "äöü": "äöü", "äöüß": "äöü…"} {
+		if got := Cut(text, 3); got != want {
+			t.Errorf("Cut(%q, 3) = %q, want %q", text, got, want)
+		}
+	}
+}

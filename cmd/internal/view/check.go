@@ -126,9 +126,4 @@ func rank(c plan.Change) int {
 }
 
 // shortened cuts text after maxReasonLength runes.
-func shortened(text string) string {
-	if r := []rune(text); len(r) > maxReasonLength {
-		return string(r[:maxReasonLength]) + "…"
-	}
-	return text
-}
+func shortened(text string) string { return listing.Cut(text, maxReasonLength) }

@@ -138,8 +138,5 @@ func quorumRefusal(done, name string, s etcd.Status, err error) error {
 	if s.Quorum().Voters == 1 {
 		fix = "its data is nowhere else: bring its machine back; a cluster of three masters can do without one of them"
 	}
-	if trouble := s.Err(); trouble != nil {
-		err = fmt.Errorf("%w (now %v)", err, trouble)
-	}
-	return fmt.Errorf("%s cannot be %s: %w\n  fix: %s", name, done, err, fix)
+	return s.CannotLose(name, done, err, fix)
 }

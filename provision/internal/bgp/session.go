@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // Session is a BGP session as reported by one of its ends. Fields that this end does not report are
@@ -53,8 +55,5 @@ func imishError(text string) error {
 // firstLine returns the first line of an unexpected output.
 func firstLine(text string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-	if len(line) > 100 {
-		line = line[:100] + "…"
-	}
-	return line
+	return listing.Cut(line, 100)
 }

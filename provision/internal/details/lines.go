@@ -86,8 +86,5 @@ func indentation(line string) int {
 }
 
 func display(line string) string {
-	if r := []rune(line); len(r) > maxLineLength {
-		line = string(r[:maxLineLength]) + "…"
-	}
-	return plan.Printable(line)
+	return plan.Printable(listing.Cut(line, maxLineLength))
 }

@@ -120,6 +120,15 @@ func (e *UnhealthyError) Error() string {
 	return e.Quorum.String() + ": " + strings.Join(e.Trouble, "; ")
 }
 
+// CannotLose returns the error for masters that cannot be "removed" or "replaced" (done), because etcd cannot do
+// without their members. It has the cause, the members' present trouble if any, and the fix.
+func (s Status) CannotLose(masters, done string, cause error, fix string) error {
+	if trouble := s.Err(); trouble != nil {
+		cause = fmt.Errorf("%w (now %v)", cause, trouble)
+	}
+	return fmt.Errorf("%s cannot be %s: %w\n  fix: %s", masters, done, cause, fix)
+}
+
 // Err returns nil if all members are healthy and follow the same leader in the same cluster, and
 // the quorum answers a read.
 func (s Status) Err() error {

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/droverctl/drover/provision/listing"
 )
 
 const (
@@ -47,10 +49,7 @@ func summary(lines []string) []string {
 	}
 	out := slices.Concat(before, lines[end:])
 	for i, l := range out {
-		if r := []rune(l); len(r) > maxLength {
-			l = string(r[:maxLength]) + "…"
-		}
-		out[i] = "  " + l
+		out[i] = "  " + listing.Cut(l, maxLength)
 	}
 	return out
 }

@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // Dir is where a master stores claims. A claim is a lock file, named after its epoch: a number that increases
@@ -53,10 +54,7 @@ func singleLine(s string) string {
 		}
 		return r
 	}, s)
-	if r := []rune(s); len(r) > 200 {
-		s = string(r[:200]) + "…"
-	}
-	return s
+	return listing.Cut(s, 200)
 }
 
 // text returns the content of the claim's file.

@@ -139,12 +139,9 @@ func (r *removing) quorumError(all string, status etcd.Status, err error) error 
 			silent = append(silent, m.String())
 		}
 	}
-	if trouble := status.Err(); trouble != nil {
-		err = fmt.Errorf("%w (now %v)", err, trouble)
-	}
 	fix := "remove fewer at once"
 	if len(silent) > 0 {
 		fix = fmt.Sprintf("bring back the members that do not answer or, if they are lost for good, remove them first: `drover node remove %s --unreachable`", strings.Join(silent, " "))
 	}
-	return fmt.Errorf("%s cannot be removed: %w\n  fix: %s", all, err, fix)
+	return status.CannotLose(all, "removed", err, fix)
 }
