@@ -62,7 +62,7 @@ var sets = map[string]interface{ Files() ([]File, error) }{
 	"lab-controller-manager": ControllerManager{Service: labService, ClusterName: "lab", PodCIDR: prefix("10.100.0.0/16")},
 	"lab-scheduler":          Scheduler{labService},
 	"lab-kubelet":            labKubelet, "lab-kube-proxy": labProxy, "lab-containerd": labRuntime,
-	"host": hostFiles{},
+	"host": hostFiles{}, "drover-controller": Controller{},
 }
 
 type hostFiles struct{}

@@ -17,7 +17,7 @@ subjects:
 - {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "{{.KubeletAPIAdmins}}"}
 ---
 # A kubelet that is in renews its own client certificate without anyone's doing.
-# Serving certificates are approved by drover.
+# Serving certificates are approved by drover's controller.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:

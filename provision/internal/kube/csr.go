@@ -1,8 +1,6 @@
 package kube
 
 import (
-	"cmp"
-	"context"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -12,9 +10,6 @@ import (
 	"strings"
 
 	certsv1 "k8s.io/api/certificates/v1"
-	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // Addresses are the names and addresses that a host may have in its serving certificate, besides
@@ -24,17 +19,11 @@ type Addresses struct {
 	IPs   []netip.Addr
 }
 
-// Refusal is a certificate request that drover did not approve. drover does not deny it either:
-// that is for an administrator to decide.
-type Refusal struct {
-	Request string // name of the CertificateSigningRequest
-	User    string // user that created it
-	Reason  string
-}
+// UnknownError means that a request is about a user, host or address that drover does not know. Such a request
+// may become right, or is for an administrator to decide.
+type UnknownError string
 
-func (r Refusal) String() string {
-	return fmt.Sprintf("certificate request %s of %s: %s", r.Request, r.User, r.Reason)
-}
+func (e UnknownError) Error() string { return string(e) }
 
 // The user name prefix and the group of kubelets, and the user name prefix of bootstrap tokens.
 const (
@@ -43,64 +32,23 @@ const (
 	bootstrapUser = "system:bootstrap:"
 )
 
-// ApproveServing approves the serving certificates that the kubelets of known hosts request. All
-// other pending requests for serving certificates are returned in refused. approved holds node
-// names.
-func (c *Client) ApproveServing(ctx context.Context, known map[string]Addresses) (approved []string, refused []Refusal, err error) {
-	requests := c.typed.CertificatesV1().CertificateSigningRequests()
-	list, err := requests.List(ctx, metav1.ListOptions{FieldSelector: "spec.signerName=" + certsv1.KubeletServingSignerName})
-	if err != nil {
-		return nil, nil, fmt.Errorf("list certificate requests: %w", err)
-	}
-	var failed []error
-	for _, r := range list.Items {
-		if decided(r) {
-			continue
-		}
-		node, why := checkServing(r, known)
-		if why != nil {
-			refused = append(refused, Refusal{r.Name, r.Spec.Username, why.Error()})
-			continue
-		}
-		r.Status.Conditions = append(r.Status.Conditions, certsv1.CertificateSigningRequestCondition{
-			Type: certsv1.CertificateApproved, Status: corev1.ConditionTrue,
-			Reason: "DroverKnowsHost", Message: "drover knows " + node + " and these addresses",
-		})
-		_, err := requests.UpdateApproval(ctx, r.Name, &r, metav1.UpdateOptions{FieldManager: FieldManager})
-		switch {
-		case apierrors.IsConflict(err), apierrors.IsNotFound(err):
-			continue // changed by another client; the next call reads it again
-		case err != nil:
-			failed = append(failed, fmt.Errorf("approve certificate request %s of %s: %w", r.Name, r.Spec.Username, err))
-			continue
-		}
-		approved = append(approved, node)
-	}
-	slices.Sort(approved)
-	slices.SortFunc(refused, func(a, b Refusal) int { return cmp.Compare(a.Request, b.Request) })
-	return slices.Compact(approved), refused, errors.Join(failed...)
-}
-
-// decided reports whether a request is already approved, denied or signed.
-func decided(r certsv1.CertificateSigningRequest) bool {
+// Decided reports whether a request is already approved, denied or signed.
+func Decided(r certsv1.CertificateSigningRequest) bool {
 	return len(r.Status.Certificate) > 0 || slices.ContainsFunc(r.Status.Conditions,
 		func(c certsv1.CertificateSigningRequestCondition) bool {
 			return c.Type == certsv1.CertificateApproved || c.Type == certsv1.CertificateDenied
 		})
 }
 
-// checkServing returns the known host that made a request, or why the request is refused.
-func checkServing(r certsv1.CertificateSigningRequest, known map[string]Addresses) (node string, err error) {
+// CheckServing returns the host that made a request for a kubelet's serving certificate, or why the request must
+// not be approved. known has the hosts by name. Unless the error is an UnknownError, the request is wrong.
+func CheckServing(r certsv1.CertificateSigningRequest, known map[string]Addresses) (node string, err error) {
 	node, ok := strings.CutPrefix(r.Spec.Username, nodeUser)
 	if !ok {
-		return "", errors.New("was not made by a kubelet")
+		return "", UnknownError("was not made by a kubelet, so an administrator has to decide")
 	}
 	if !slices.Contains(r.Spec.Groups, nodeGroup) {
 		return "", errors.New("was made by a user outside the group " + nodeGroup)
-	}
-	addresses, ok := known[node]
-	if !ok {
-		return "", fmt.Errorf("%s is not a host of the inventory", node)
 	}
 	if err := checkUsages(r.Spec.Usages, certsv1.UsageServerAuth); err != nil {
 		return "", err
@@ -112,6 +60,10 @@ func checkServing(r certsv1.CertificateSigningRequest, known map[string]Addresse
 	if len(request.DNSNames)+len(request.IPAddresses) == 0 {
 		return "", errors.New("names no address")
 	}
+	addresses, ok := known[node]
+	if !ok {
+		return "", UnknownError(node + " is not a host of the inventory that was last applied: `drover apply` adds the inventory's hosts")
+	}
 	for _, name := range request.DNSNames {
 		if name != node && !slices.Contains(addresses.Names, name) {
 			return "", fmt.Errorf("the name %q does not belong to %s", name, node)
@@ -119,9 +71,18 @@ func checkServing(r certsv1.CertificateSigningRequest, known map[string]Addresse
 	}
 	for _, raw := range request.IPAddresses {
 		ip, ok := netip.AddrFromSlice(raw)
-		if !ok || !slices.Contains(addresses.IPs, ip.Unmap()) {
-			return "", fmt.Errorf("the address %s does not belong to %s", raw, node)
+		if ok && slices.Contains(addresses.IPs, ip.Unmap()) {
+			continue
 		}
+		for owner, other := range known {
+			if slices.Contains(other.IPs, ip.Unmap()) {
+				return "", fmt.Errorf("the address %s does not belong to %s, but to %s", raw, node, owner)
+			}
+		}
+		err = UnknownError(fmt.Sprintf("the address %s does not belong to %s: if the host has moved, correct the inventory and run `drover apply`", raw, node))
+	}
+	if err != nil {
+		return "", err
 	}
 	return node, nil
 }

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
 
@@ -72,7 +71,9 @@ func TestCheckServing(t *testing.T) {
 		{"with its address alone", subject(func(c *x509.CertificateRequest) { c.DNSNames = nil }), ""},
 		{"of a person", func(r *certsv1.CertificateSigningRequest) { r.Spec.Username = "admin" }, "was not made by a kubelet"},
 		{"of another group", func(r *certsv1.CertificateSigningRequest) { r.Spec.Groups = []string{"system:masters"} }, "outside the group"},
-		{"of a stranger", func(r *certsv1.CertificateSigningRequest) { r.Spec.Username = "system:node:stranger" }, "stranger is not a host of the inventory"},
+		{"of a stranger", func(r *certsv1.CertificateSigningRequest) {
+			r.Spec.Username, r.Spec.Request = "system:node:stranger", request(t, "stranger", nil)
+		}, "stranger is not a host of the inventory"},
 		{"for another host", func(r *certsv1.CertificateSigningRequest) { r.Spec.Username = "system:node:kube-node-2" }, "is for"},
 		{"with another organization too", subject(func(c *x509.CertificateRequest) {
 			c.Subject.Organization = append(c.Subject.Organization, "system:masters")
@@ -100,7 +101,7 @@ func TestCheckServing(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			r := serving(request(t, "kube-node-1", nil))
 			test.change(&r)
-			node, err := checkServing(r, known)
+			node, err := CheckServing(r, known)
 			switch {
 			case test.why == "" && (err != nil || node != "kube-node-1"):
 				t.Errorf("refused: %v", err)
@@ -126,40 +127,6 @@ func ask(t *testing.T, user, group, name, signer string, purpose certsv1.KeyUsag
 		}, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func TestApproveServing(t *testing.T) {
-	c := admin(t)
-	const signer = certsv1.KubeletServingSignerName
-	ask(t, "system:node:kube-node-1", "system:nodes", "good", signer, certsv1.UsageServerAuth, request(t, "kube-node-1", nil))
-	ask(t, "system:node:stranger", "system:nodes", "stranger", signer, certsv1.UsageServerAuth, request(t, "stranger", nil))
-	ask(t, "mallory", "system:masters", "stolen", signer, certsv1.UsageServerAuth, request(t, "kube-node-2", nil))
-
-	for round := range 2 {
-		approved, refused, err := c.ApproveServing(t.Context(), known)
-		if err != nil {
-			t.Fatal(err)
-		}
-		want := []string{"kube-node-1"}
-		if round == 1 {
-			want = nil // it has been approved
-		}
-		if !slices.Equal(approved, want) {
-			t.Errorf("round %d approved %q", round, approved)
-		}
-		if len(refused) != 2 || refused[0].Request != "stolen" || refused[1].User != "system:node:stranger" {
-			t.Errorf("refused %v", refused)
-		}
-	}
-	list, err := c.typed.CertificatesV1().CertificateSigningRequests().List(t.Context(), metav1.ListOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range list.Items {
-		if got, want := decided(r), r.Name == "good"; got != want {
-			t.Errorf("%s: decided is %v", r.Name, got)
-		}
 	}
 }
 

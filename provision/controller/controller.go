@@ -1,0 +1,138 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+	"github.com/go-logr/logr"
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/uuid"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/kubernetes/scheme"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/tools/leaderelection"
+	"k8s.io/client-go/tools/leaderelection/resourcelock"
+	"k8s.io/client-go/tools/record"
+
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/controller/kubeletserving"
+	"github.com/droverctl/drover/provision/controller/loop"
+)
+
+// Options configure a controller.
+type Options struct {
+	Kubeconfig string // path of the file; the certificate that it names is read again when it changes
+	Listen     string // HOST:PORT of /healthz and /metrics
+	Host       string // name of this master, for the Lease and for Events
+	Version    string // drover's version
+	Log        *slog.Logger
+}
+
+// Defaults returns the paths and ports that `drover apply` installs the controller with.
+func Defaults() Options {
+	return Options{Kubeconfig: manifests.ControllerKubeconfig, Listen: fmt.Sprintf("127.0.0.1:%d", manifests.ControllerPort)}
+}
+
+// The times of the election. No loop is urgent, so they are twice those of Kubernetes' own controllers, which
+// halves the writes to etcd.
+const (
+	leaseDuration = 30 * time.Second
+	renewDeadline = 20 * time.Second
+	retryPeriod   = 4 * time.Second
+	// releaseLimit is how long a stopping leader tries to release the Lease. The API may be down.
+	releaseLimit = 3 * time.Second
+)
+
+// Run runs the controller until ctx ends, and then returns nil. It only fails at its start, if the kubeconfig is
+// unusable. It waits for an API that does not answer, and stands for election again after it has lost the Lease.
+func Run(ctx context.Context, o Options) error {
+	ctx = logr.NewContextWithSlogLogger(ctx, o.Log) // client-go logs there
+	api, err := connect(o.Kubeconfig)
+	if err != nil {
+		return fmt.Errorf("%s: %w\n  fix: `drover apply` writes this file and its certificate on the masters", o.Kubeconfig, err)
+	}
+	events := record.NewBroadcaster(record.WithContext(ctx))
+	defer events.Shutdown()
+	events.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: api.CoreV1().Events("")})
+	metrics := prometheus.NewRegistry()
+	env := loop.Env{
+		API: api, Log: o.Log, Metrics: metrics,
+		Events: events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: manifests.ControllerName, Host: o.Host}),
+	}
+	health := newHealth(metrics, o.Version)
+	lead := leader{loops: []loop.Loop{kubeletserving.New(env)}, health: health}
+	election := leaderelection.LeaderElectionConfig{
+		Name: manifests.ControllerName, ReleaseOnCancel: true,
+		LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: retryPeriod,
+		Lock: observedLock{health: health, Interface: &resourcelock.LeaseLock{
+			LeaseMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: manifests.ControllerName}, Client: api.CoordinationV1(),
+			LockConfig: resourcelock.ResourceLockConfig{Identity: o.Host + "_" + string(uuid.NewUUID())},
+		}},
+		Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: lead.run, OnStoppedLeading: func() {}},
+	}
+	elector, err := leaderelection.NewLeaderElector(election)
+	if err != nil {
+		return err
+	}
+	defer health.serve(ctx, o.Listen, metrics, o.Log)()
+	if _, err := daemon.SdNotify(false, daemon.SdNotifyReady); err != nil {
+		return fmt.Errorf("reporting the start to systemd: %w", err)
+	}
+	o.Log.Info("started", "version", o.Version)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for ctx.Err() == nil {
+			elector.Run(ctx)
+		}
+	}()
+	<-ctx.Done()
+	select {
+	case <-ended:
+	case <-time.After(releaseLimit):
+	}
+	return nil
+}
+
+// connect returns a client that has not connected yet.
+func connect(kubeconfig string) (kubernetes.Interface, error) {
+	file, err := clientcmd.LoadFromFile(kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	config, err := clientcmd.NewDefaultClientConfig(*file, nil).ClientConfig()
+	if err != nil {
+		return nil, err
+	}
+	config.UserAgent, config.ContentType = manifests.ControllerName, runtime.ContentTypeProtobuf
+	config.QPS, config.Burst = 50, 100 // a thousand requests that have waited for a controller take 20 seconds
+	return kubernetes.NewForConfig(config)
+}
+
+// leader runs the loops that only the holder of the Lease runs.
+type leader struct {
+	loops  []loop.Loop
+	health *health
+	term   sync.Mutex // client-go does not wait for the end of one term before it starts the next
+}
+
+// run runs the loops until the Lease is lost, which ends ctx.
+func (l *leader) run(ctx context.Context) {
+	l.term.Lock()
+	defer l.term.Unlock()
+	l.health.leader.Set(1)
+	defer l.health.leader.Set(0)
+	var all sync.WaitGroup
+	for _, one := range l.loops {
+		all.Go(func() { one.Run(ctx) })
+	}
+	all.Wait()
+}

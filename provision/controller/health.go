@@ -1,0 +1,124 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/tools/leaderelection/resourcelock"
+)
+
+// health says whether the controller can work: it can if it has lately read or renewed the Lease. That needs
+// an API server, a valid certificate and its permissions.
+type health struct {
+	leader prometheus.Gauge
+
+	mu      sync.Mutex
+	reached time.Time // of the last request for the Lease that succeeded
+	err     error     // of the last one that failed
+}
+
+func newHealth(metrics prometheus.Registerer, version string) *health {
+	h := &health{
+		leader: prometheus.NewGauge(prometheus.GaugeOpts{Name: "drover_controller_leader", Help: "1 while this master holds the Lease."}),
+		err:    errors.New("the API has not answered yet"),
+	}
+	build := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "drover_controller_build_info", Help: "Always 1.", ConstLabels: prometheus.Labels{"version": version},
+	})
+	build.Set(1)
+	metrics.MustRegister(h.leader, build, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return h
+}
+
+// note records the result of a request for the Lease.
+func (h *health) note(err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err != nil {
+		h.err = err
+		return
+	}
+	h.reached, h.err = time.Now(), errors.New("the API does not answer")
+}
+
+// ServeHTTP answers /healthz.
+func (h *health) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	h.mu.Lock()
+	reached, err := h.reached, h.err
+	h.mu.Unlock()
+	if time.Since(reached) > leaseDuration {
+		http.Error(w, "cannot read the Lease: "+err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	fmt.Fprintln(w, "ok")
+}
+
+// serve serves /healthz and /metrics until stop is called. If the port is taken, it only logs that: the loops
+// matter more.
+func (h *health) serve(ctx context.Context, address string, metrics prometheus.Gatherer, log *slog.Logger) (stop func()) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		log.Error("health and metrics are not served: free the port, and restart the controller", "err", err)
+		return func() {}
+	}
+	log.Info("serving health and metrics", "address", listener.Addr().String())
+	mux := http.NewServeMux()
+	mux.Handle("GET /healthz", h)
+	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{DisableCompression: true}))
+	server := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second}
+	go func() {
+		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			log.Error("health and metrics are no longer served: restart the controller", "err", err)
+		}
+	}()
+	return func() { _ = server.Close() }
+}
+
+// observedLock reports the requests for the Lease to health, and limits their time. client-go sets no limit
+// while it stands for election.
+type observedLock struct {
+	resourcelock.Interface
+	health *health
+}
+
+// requestLimit leaves the leader time for a second attempt before it has to step down.
+const requestLimit = renewDeadline / 2
+
+// Get reads the Lease.
+func (l observedLock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+	defer cancel()
+	record, raw, err := l.Interface.Get(ctx)
+	if !apierrors.IsNotFound(err) { // Create follows
+		l.health.note(err)
+	}
+	return record, raw, err
+}
+
+// Create creates the Lease.
+func (l observedLock) Create(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	return l.write(ctx, l.Interface.Create, record)
+}
+
+// Update takes or renews the Lease.
+func (l observedLock) Update(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	return l.write(ctx, l.Interface.Update, record)
+}
+
+func (l observedLock) write(ctx context.Context, request func(context.Context, resourcelock.LeaderElectionRecord) error, record resourcelock.LeaderElectionRecord) error {
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+	defer cancel()
+	err := request(ctx, record)
+	l.health.note(err)
+	return err
+}
