@@ -64,7 +64,7 @@ var apiSpec = blockSpec{
 	help: "How hosts and users reach the API servers.",
 	attrs: []attrSpec{
 		{name: "endpoint", example: `"k8s.example.net:6443"`, unset: "a load balancer on each host, which drover installs",
-			restarts: "calico-node, kube-apiserver, kube-controller-manager, kube-proxy, kube-scheduler",
+			restarts: "calico-node, drover-controller, kube-apiserver, kube-controller-manager, kube-proxy, kube-scheduler",
 			help:     "Host and port of your own load balancer in front of the masters. It must pass TCP through."},
 		{name: "port", example: `6443`,
 			help: "The port on which the API servers listen. No other value is accepted yet."},

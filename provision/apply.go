@@ -7,6 +7,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/engine"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -65,6 +66,7 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	e := engine.Engine{
 		Resources: byID, Env: resource.Env{Hosts: writers, Cluster: api, Releases: releases, Peers: peers},
 		Sink: sink, Now: c.options.Now, PerHost: c.options.PerHost, Grace: c.options.Grace, Look: source.Probe, ProbeScript: source.Script,
+		Optional: desired.OfController,
 	}
 	agents := c.fleet.PuppetAgents(l.lease, sink)
 	// Puppet is disabled on each host from before its first change until after its last.

@@ -21,6 +21,8 @@ type Options struct {
 	Grace time.Duration
 	// Cache is a directory for downloads. "" disables it.
 	Cache string
+	// Controller is the binary to install on the masters. Without a Path none is installed, and plans warn of that.
+	Controller Binary
 
 	noDetails bool // omit the details of changes from plans; they can cost a second command per host
 }

@@ -63,7 +63,7 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error)
 	}
 	return &Plan{
 		Plan: changes, Unreachable: found.Unreachable, Waiting: found.Waiting,
-		Warnings: slices.Concat(found.Warnings, proposal.Warnings, unseen), Unseen: slices.Concat(found.Unseen, unseen),
+		Warnings: slices.Concat(found.Warnings, proposal.Warnings, render.controllerWarnings(), unseen), Unseen: slices.Concat(found.Unseen, unseen),
 		found: found, proposal: proposal, madeUnder: c.lock,
 	}, err
 }

@@ -117,6 +117,9 @@ func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desi
 // kubelet reservations, and the same versions on all hosts. It is always false for an upgrade, whose systemd units
 // must be rendered with rollback enabled even if an interrupted run has already switched every program.
 func (w *rendering) isAsAssumed() bool {
+	if none, _ := w.withoutController(); len(none) > 0 { // the first rendering has a controller on each master
+		return false
+	}
 	return !w.Scope.Upgrades && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Empty() &&
 		!w.Scope.Partial(w.Cluster) && !w.Cluster.Capacity.Reserves() && !versions.Mixed(w.Cluster, w.State.Probes)
 }
@@ -129,7 +132,7 @@ func (w *rendering) inputs(away map[string]error) desired.Inputs {
 		Now:         w.client.options.Now,
 		NewCluster:  func() bool { return w.State.Phase != identity.Existing },
 		Unreachable: func(name string) bool { return away[name] != nil }, Rendered: &w.rendered,
-		Releases: desired.Releases{Verify: w.client.options.Verify},
+		Releases: desired.Releases{Verify: w.client.options.Verify, Controller: w.client.options.Controller},
 		Run:      w.client.runID,
 	}
 	if away != nil { // after the probes

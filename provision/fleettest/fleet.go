@@ -85,6 +85,9 @@ func New(tb testing.TB, binary string, conf Config) *Fleet {
 	if err := f.makeKey(); err != nil {
 		tb.Fatal(err)
 	}
+	if err := os.WriteFile(f.Controller(), []byte("#!drover\n"), 0o600); err != nil {
+		tb.Fatal(err)
+	}
 	manifest := calicotest.Manifest(tb)
 	var images sync.Map // image manifests, by digest
 	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -213,9 +216,13 @@ func (ms *machines) Host(name string) *Host {
 // Command returns a drover command that uses the fleet's inventory and home directory.
 func (f *Fleet) Command(binary string, args ...string) *exec.Cmd {
 	c := exec.Command(binary, args...)
-	c.Env = []string{"HOME=" + f.Home, "PATH=" + os.Getenv("PATH"), "DROVER_INVENTORY=" + filepath.Join(f.Dir, "inventory.hcl")}
+	c.Env = []string{"HOME=" + f.Home, "PATH=" + os.Getenv("PATH"), "DROVER_INVENTORY=" + filepath.Join(f.Dir, "inventory.hcl"), "DROVER_CONTROLLER=" + f.Controller()}
 	return c
 }
+
+// Controller returns the path of a small file that masters get in the place of drover's binary, if
+// DROVER_CONTROLLER names it. The real one would make each simulated cluster slow.
+func (f *Fleet) Controller() string { return filepath.Join(f.Home, "controller") }
 
 // Forget clears the recorded operations of all hosts.
 func (ms *machines) Forget() {

@@ -251,7 +251,11 @@ func artifact(s *hosttest.State, script string) host.Result {
 		return host.Result{Exit: 64, Stderr: []byte("fleettest: not the script of an artifact\n" + script)}
 	}
 	at, name := path.Join(dir, version), path.Base(dir)
-	for _, old := range s.Below(at) {
+	outdated := s.Below(at)
+	if name == manifests.ControllerName { // its other versions go too, and the record of its unit's start
+		outdated = append(s.Below(dir), between(script, "\nesac\nrm -f ", "\n"))
+	}
+	for _, old := range outdated {
 		delete(s.Files, old)
 	}
 	file := path.Join(at, name)

@@ -135,6 +135,8 @@ func claim(to catalog.Claims, r resource.Resource, c plan.Change) catalog.Claims
 		to.Files = append(to.Files, r.Path)
 	case resource.Artifact:
 		to.Files = append(to.Files, resource.OptDir+"/"+r.Component)
+	case resource.Program:
+		to.Files = append(to.Files, resource.OptDir+"/"+r.Name)
 	case resource.NoFile:
 		to.Gone = append(to.Gone, r.Path)
 	case resource.Unit:

@@ -166,6 +166,13 @@ func (o *Observation) components(hostname string) []Component {
 			c := byName[r.Component]
 			c.Name, c.Version = r.Component, snap.Files[path.Join(resource.OptDir, r.Component, "current")].Link
 			byName[r.Component] = c
+		case resource.Program:
+			if r.Host != hostname {
+				continue
+			}
+			c := byName[r.Name]
+			c.Name, c.Version = r.Name, snap.Files[path.Join(resource.OptDir, r.Name, "current")].Link
+			byName[r.Name] = c
 		}
 	}
 	out := make([]Component, 0, len(byName))

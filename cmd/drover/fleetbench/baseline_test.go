@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -63,6 +64,9 @@ func TestBaseline(t *testing.T) {
 	}
 }
 
+// controllerVersion matches the version of drover itself, which each commit changes, after what precedes it.
+var controllerVersion = regexp.MustCompile(`(drover-controller(?:/|/current .* -> |"[^}\n]*"version":"| .*"version":"))v\d[\w.+-]*`)
+
 func (c baseline) record(t *testing.T) string {
 	f := fleettest.New(t, drover, fleettest.Config{Masters: c.masters, Nodes: c.nodes})
 	if c.bigIP {
@@ -81,5 +85,5 @@ func (c baseline) record(t *testing.T) string {
 	for _, command := range c.commands {
 		r.run(t, strings.Fields(command)...)
 	}
-	return r.out.String()
+	return controllerVersion.ReplaceAllString(r.out.String(), "${1}VERSION")
 }

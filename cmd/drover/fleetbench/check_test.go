@@ -22,7 +22,7 @@ import (
 // neither HOME nor USER nor LOGNAME.
 func underPuppet(f *fleettest.Fleet, args ...string) *exec.Cmd {
 	c := f.Command(drover, append([]string{"-i", filepath.Join(f.Dir, "inventory.hcl")}, args...)...)
-	c.Env = []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8"}
+	c.Env = []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8", "DROVER_CONTROLLER=" + f.Controller()}
 	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	return c
 }

@@ -2,12 +2,14 @@ package labtest
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"testing"
 	"text/tabwriter"
 	"time"
 
+	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/operation/apply"
@@ -119,12 +121,14 @@ func (s *stopwatch) table() string {
 // watchBootstrap does what `drover apply` does, with a stopwatch.
 func watchBootstrap(b *testing.B, path string) *stopwatch {
 	b.Helper()
+	binary := provision.Binary{Path: os.Getenv("DROVER")}
+	binary.Version = strings.Fields(labkit.Run(b, "", binary.Path, "--version").Stdout)[1]
 	s := &stopwatch{began: time.Now(), phases: map[string]*phase{}, spans: map[plan.ID]span{}}
 	c, problems := inventory.Load(path)
 	if c == nil {
 		b.Fatal(problems)
 	}
-	client := provision.NewClient(c, provision.Options{})
+	client := provision.NewClient(c, provision.Options{Controller: binary})
 	defer client.Close()
 	p, err := client.Plan(b.Context(), apply.Operation{})
 	if err != nil {

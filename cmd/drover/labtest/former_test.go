@@ -47,6 +47,18 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 	want := []string{
 		"f5-a: ~ bgp:neighbors: configuration: missing: " + fmt.Sprintf("ip prefix-list drover-%[1]s seq 5 permit %[2]s le 26, ip prefix-list drover-%[1]s seq 10 permit %[3]s le 32, ", c.Name, podCIDR, serviceCIDR) +
 			"neighbor NAME maximum-prefix 2048 warning-only, neighbor NAME ...", // and its description and the list
+		"kube-master-1: + file:/etc/kubernetes/drover-controller.conf",
+		"kube-master-1: + program:drover-controller",
+		"kube-master-1: + file:/etc/systemd/system/drover-controller.service",
+		"kube-master-1: + certificate:drover-controller",
+		"kube-master-1: + unit:drover-controller.service",
+		"cluster: + addresses:hosts",
+		"cluster: + object:ClusterRole drover:controller:kubelet-serving",
+		"cluster: + object:ClusterRoleBinding drover:controller:kubelet-serving",
+		"cluster: + object:Role kube-system/drover:controller",
+		"cluster: + object:RoleBinding kube-system/drover:controller",
+		"cluster: + object:Role default/drover:controller",
+		"cluster: + object:RoleBinding default/drover:controller",
 		"kube-master-1: + file:/var/lib/drover/versions.drover",
 	}
 	r := c.drover(t, "check")

@@ -17,7 +17,7 @@ import (
 // probing; it may be nil.
 func (a *app) runOptions(p *view.Progress) provision.Options {
 	// Grace is how long running changes may take to finish after the run is stopped.
-	o := provision.Options{Grace: a.deadline.grace, Cache: cacheDir()}
+	o := provision.Options{Grace: a.deadline.grace, Cache: cacheDir(), Controller: controllerBinary()}
 	// Command records each command that is sent to a host in the run's log.
 	o.Command, o.SudoPassword = a.log.Command, a.sudoPassword
 	o.Warn = func(text string) { a.view.Warn("%s", text) }

@@ -47,6 +47,7 @@ func simulate(ts *testscript.TestScript, neg bool, args []string) {
 	bin, _, _ := strings.Cut(ts.Getenv("PATH"), string(filepath.ListSeparator))
 	f.Fleet = fleettest.New(f.tb, filepath.Join(bin, "drover"), fleettest.Config{Masters: masters, Nodes: nodes})
 	ts.Setenv("HOME", f.Home)
+	ts.Setenv("DROVER_CONTROLLER", f.Controller())
 	ts.Setenv("DROVER_INVENTORY", filepath.Join(f.Dir, "inventory.hcl"))
 }
 

@@ -76,6 +76,7 @@ func buildSet(in Inputs) (resource.Set, error) {
 			b.add(b.nodeObject(h))
 		}
 	}
+	b.add(b.addresses())
 	b.gates()
 	if err := b.objects(); err != nil {
 		return resource.Set{}, err
@@ -124,6 +125,9 @@ func (b *builder) host(h inventory.Host) error {
 	}
 	b.add(b.fact(h).WithDigest())
 	b.add(puppet.LeftDisabled(h.Name, b.Run)) // re-enables a Puppet agent that an interrupted run left disabled
+	if h.Role == inventory.RoleMaster {
+		return b.controller(h)
+	}
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -54,6 +55,8 @@ type Releases struct {
 	Interrupted func(host string) bool
 	// Upgrade means that all hosts get the cluster's versions. Otherwise each host keeps its own.
 	Upgrade bool
+	// Controller is the binary for drover's controller. Without a Path, only masters that have a controller keep one.
+	Controller resource.Binary
 }
 
 // Removals holds the IDs of the steps of a host removal that other resources must wait for.

@@ -29,7 +29,11 @@ func (b *builder) objects() error {
 	if err != nil {
 		return err
 	}
-	b.apply(append(namespaces, rbac...), after)
+	controller, err := manifests.Controller{}.Objects()
+	if err != nil {
+		return err
+	}
+	b.apply(slices.Concat(namespaces, rbac, controller), after)
 	dns, err := manifests.CoreDNS{
 		Image: b.Lock.Image(b.Cluster, artifact.CoreDNSImage(b.Cluster)), Address: b.dns(), Replicas: b.Cluster.CoreDNS.Replicas,
 	}.Objects()

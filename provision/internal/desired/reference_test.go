@@ -33,6 +33,7 @@ var purposes = map[string]string{
 	manifests.EncryptionPath:                          "the key that encrypts Secrets in etcd",
 	manifests.ControllerManagerKubeconfig:             "how kube-controller-manager reaches the API server",
 	manifests.SchedulerKubeconfig:                     "how kube-scheduler reaches the API server",
+	manifests.ControllerKubeconfig:                    "how drover's controller reaches the API server",
 	manifests.KubeProxyKubeconfig:                     "how kube-proxy reaches the API server",
 	manifests.KubeletConfigPath:                       "settings of the kubelet",
 	manifests.KubeProxyConfigPath:                     "settings of kube-proxy",
@@ -157,6 +158,9 @@ func TestReference(t *testing.T) {
 			}
 			if a, ok := r.(resource.Artifact); ok {
 				note(programs, placed{path: resource.OptDir + "/" + a.Component}, r.Item().ID.Host())
+			}
+			if p, ok := r.(resource.Program); ok {
+				note(programs, placed{path: resource.OptDir + "/" + p.Name}, p.Host)
 			}
 		}
 	}

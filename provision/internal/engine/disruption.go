@@ -42,6 +42,9 @@ func (r *run) skipDependents(c plan.Change, err error) {
 	if c.ID.Host() == plan.ClusterHost || r.onlyWaits(c.ID) { // an API or etcd change, or a mere wait
 		return // only the changes that depend on it are skipped
 	}
+	if r.Optional != nil && r.Optional(c.ID) {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.failedHosts[c.ID.Host()] == nil {

@@ -26,6 +26,8 @@ type Engine struct {
 	// ProbeScript returns a script that probes a host within the scope, or "" if the host needs another
 	// kind of probe. Its output has the format that Look parses. ProbeScript may be nil.
 	ProbeScript func(name string, scope facts.Scope) string
+	// Optional reports whether the other changes of a host go on if this one fails. It may be nil.
+	Optional func(plan.ID) bool
 	// PerHost is the number of changes that may run on a host at once.
 	PerHost int
 	// Grace is how long running changes may take to finish after a stop.

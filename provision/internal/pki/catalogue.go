@@ -104,6 +104,7 @@ func MasterCertificates(c Cluster, h Host) []Certificate {
 		leaf("front-proxy-client", FrontProxyCA, client("front-proxy-client")),
 		leaf("controller-manager", ClusterCA, client("system:kube-controller-manager")),
 		leaf("scheduler", ClusterCA, client("system:kube-scheduler")),
+		leaf(manifests.ControllerName, ClusterCA, client(manifests.ControllerUser)),
 	}, NodeCertificates()...)
 }
 

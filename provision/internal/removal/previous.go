@@ -141,6 +141,9 @@ func deleteNode(ctx context.Context, access *cluster.Client, name string, master
 	if err != nil {
 		return err
 	}
+	if err := api.SetHostAddresses(ctx, map[string]string{name: ""}); err != nil {
+		return err
+	}
 	if err := api.ForgetRequests(ctx, name); err != nil {
 		return err
 	}

@@ -62,6 +62,10 @@ func Of(name string, rs []resource.Resource, c *inventory.Cluster) Host {
 			if r.Host == name {
 				h.Files = append(h.Files, r.File.Path)
 			}
+		case resource.Program:
+			if r.Host == name {
+				h.Files = append(h.Files, r.UploadPath())
+			}
 		case resource.Fact:
 			if r.Host == name {
 				h.Files = append(h.Files, resource.FactPath)

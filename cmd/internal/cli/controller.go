@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"log/slog"
+	"os"
+	"runtime"
+	"runtime/debug"
+
+	"github.com/spf13/cobra"
+
+	"github.com/droverctl/drover/cmd/internal/view"
+	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/controller"
+)
+
+func controllerCommand(a *app) *cobra.Command {
+	o := controller.Defaults()
+	c := &cobra.Command{
+		Use:   "controller",
+		Short: "Run the service that apply installs on the masters",
+		Long: `Run drover's controller until it is stopped. You need not call this: apply installs
+it on the masters as drover-controller.service. One master leads, and approves the
+kubelets' requests for serving certificates. It reads no inventory.`,
+		Example: "  drover controller",
+		Args:    args(cobra.NoArgs),
+		RunE: func(c *cobra.Command, _ []string) (err error) {
+			if o.Host, err = os.Hostname(); err != nil {
+				return err
+			}
+			o.Version, o.Log = ownVersion(), slog.New(slog.NewTextHandler(a.streams.Err, nil))
+			if a.view.Log != view.LogText {
+				o.Log = slog.New(slog.NewJSONHandler(a.streams.Err, nil))
+			}
+			debug.SetGCPercent(20) // it is idle nearly always, so memory counts more than processor time
+			return controller.Run(c.Context(), o)
+		},
+	}
+	c.Flags().StringVar(&o.Kubeconfig, "kubeconfig", o.Kubeconfig, "`file` by which it reaches the API")
+	c.Flags().StringVar(&o.Listen, "listen", o.Listen, "`address` on which it serves /healthz and /metrics")
+	return c
+}
+
+// controllerBinary returns the binary that masters get as their controller. It opens no file.
+func controllerBinary() provision.Binary {
+	b := provision.Binary{Path: os.Getenv("DROVER_CONTROLLER"), Version: ownVersion()}
+	if b.Path == "" && runtime.GOOS == "linux" && runtime.GOARCH == "amd64" {
+		b.Path = "/proc/self/exe" // still this version if a package manager replaces drover during the run
+	}
+	return b
+}
