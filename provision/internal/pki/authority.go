@@ -137,12 +137,18 @@ func (a Authority) Issue(l Leaf, now time.Time) (cert, key []byte, err error) {
 }
 
 func (a Authority) issue(l Leaf, now time.Time) (*x509.Certificate, Key, error) {
-	if err := a.canIssue(l, now); err != nil {
-		return nil, Key{}, err
-	}
 	k, err := NewKey()
 	if err != nil {
 		return nil, Key{}, err
+	}
+	c, err := a.certify(l, k, now)
+	return c, k, err
+}
+
+// certify creates a certificate for the key k.
+func (a Authority) certify(l Leaf, k Key, now time.Time) (*x509.Certificate, error) {
+	if err := a.canIssue(l, now); err != nil {
+		return nil, err
 	}
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: l.CommonName, Organization: slices.Sorted(slices.Values(l.Organizations))},
@@ -160,9 +166,9 @@ func (a Authority) issue(l Leaf, now time.Time) (*x509.Certificate, Key, error) 
 	}
 	c, err := sign(template, a.Cert, k, a.Key)
 	if err != nil {
-		return nil, Key{}, fmt.Errorf("pki: issue %s by %s: %w", l.CommonName, a, err)
+		return nil, fmt.Errorf("pki: issue %s by %s: %w", l.CommonName, a, err)
 	}
-	return c, k, nil
+	return c, nil
 }
 
 var extUsages = map[Usage]x509.ExtKeyUsage{Server: x509.ExtKeyUsageServerAuth, Client: x509.ExtKeyUsageClientAuth}
