@@ -43,7 +43,24 @@ func (t Taken) String() string {
 }
 
 //go:embed snapshot.sh
-var script string
+var takeScript string
+
+// pruneScript deletes the snapshots in $dir that are not kept, after $name has arrived there.
+//
+//go:embed prune.sh
+var pruneScript string
+
+// withPruning returns a script with pruneScript in the place of its line "#prune".
+func withPruning(script string) string { return strings.Replace(script, "#prune\n", pruneScript, 1) }
+
+// nameLayout is the name of a snapshot's file, as a layout of its time in UTC.
+const nameLayout = "etcd-20060102T150405.000Z.db"
+
+// Runner runs commands on a master. An exit code other than 0 is a *host.ExitError.
+type Runner interface {
+	Name() string
+	Run(ctx context.Context, c host.Cmd) (host.Result, error)
+}
 
 // limit is the timeout of a snapshot, which may write gigabytes to a disk that etcd is also using.
 const limit = 10 * time.Minute
@@ -64,11 +81,12 @@ func Take(ctx context.Context, master host.Writer, now time.Time) (Taken, error)
 	return take(ctx, master, now, defaultLayout())
 }
 
-func take(ctx context.Context, master host.Writer, now time.Time, a layout) (Taken, error) {
-	name := "etcd-" + now.UTC().Format("20060102T150405.000Z") + ".db"
-	res, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: []string{
-		"sh", "-c", script, "drover-etcd-snapshot", a.dir, name, strconv.Itoa(Keep), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint,
-	}})
+// take runs snapshot.sh, with its optional arguments in more.
+func take(ctx context.Context, master Runner, now time.Time, a layout, more ...string) (Taken, error) {
+	name := now.UTC().Format(nameLayout)
+	res, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: append([]string{
+		"sh", "-c", withPruning(takeScript), "drover-etcd-snapshot", a.dir, name, strconv.Itoa(Keep), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint,
+	}, more...)})
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		return Taken{}, fmt.Errorf("%s: no snapshot of etcd was taken: %s", master.Name(), strings.TrimSpace(exit.Stderr))
 	}

@@ -1,6 +1,9 @@
 : drover-etcd-snapshot; set -u; umask 077
 export LC_ALL=C
 dir=$1 name=$2 keep=$3 days=$4 bin=$5 pki=$6 db=$7 endpoint=$8
+# The timer does not hold the cluster's lock, so its unfinished files have names of their own. It also leaves a
+# percentage of the disk free.
+draft=${9:-.} spare=${10:-0}
 die() { echo "$*" >&2; exit 1; }
 ctl() {
 	env -i PATH="$PATH" "$bin/etcdctl" --endpoints="$endpoint" --cacert="$pki/ca.crt" --cert="$pki/healthcheck-client.crt" --key="$pki/healthcheck-client.key" "$@"
@@ -9,9 +12,9 @@ ctl() {
 revision() { sed -n 's/.*"revision":\([0-9][0-9]*\).*/\1/p'; }
 
 [ -d "$dir" ] || { (umask 022; mkdir -p -- "${dir%/*}") && mkdir -p -- "$dir"; } || exit 74
-rm -f -- "$dir"/.etcd-* # of runs that were killed
-tmp=$dir/.$name
-trap 'rm -f -- "$dir"/.etcd-*' EXIT
+rm -f -- "$dir/$draft"etcd-* # of runs that were killed
+tmp=$dir/$draft$name
+trap 'rm -f -- "$dir/$draft"etcd-*' EXIT
 trap 'exit 74' HUP INT TERM PIPE
 
 # Whoever is cut off from the others still hands out what it knows, which may be old.
@@ -26,7 +29,8 @@ least=$(printf '%s\n' "$said" | revision)
 # A full disk would stop etcd itself.
 size=$(stat -c %s -- "$db") || exit 74
 avail=$(df --output=avail -k -- "$dir" | tail -n 1) || exit 74
-need=$((size / 1024 * 2 + 65536))
+total=$(df --output=size -k -- "$dir" | tail -n 1) || exit 74
+need=$((size / 1024 * 2 + 65536 + total / 100 * spare))
 [ "$avail" -ge "$need" ] || die "there are $((avail)) KiB left for $dir, and a snapshot that leaves etcd some takes $need KiB: make room"
 
 said=$(ctl snapshot save "$tmp" 2>&1) || die "etcdctl could not save it: $said"
@@ -43,19 +47,7 @@ have=$(printf '%s\n' "$status" | revision)
 sum=$(sha256sum -- "$tmp") || exit 74
 sync -- "$tmp" || exit 74
 mv -T -- "$tmp" "$dir/$name" || exit 74
-# Kept are this one, whatever time its name tells, as the clock of whoever asked may be behind; the
-# newest ones; and the first of each of the last days that have any: runs that fail take one each,
-# and must not push out the last one from before the trouble. Files of other names are others'.
-taken() { ls -1 -- "$dir" | grep -xE 'etcd-[0-9]{8}T[0-9]{6}\.[0-9]{3}Z\.db' | sort; }
-kept=$(
-	echo "$name"
-	taken | grep -vxF -e "$name" | tail -n "$((keep - 1))"
-	taken | while read -r one; do
-		[ "${one%%T*}" = "${day:-}" ] || echo "$one"
-		day=${one%%T*}
-	done | tail -n "$days"
-)
-taken | grep -vxF -e "$kept" | while read -r old; do rm -f -- "$dir/$old"; done
+#prune
 
 echo "@@drover-snapshot@@ status $status"
 echo "@@drover-snapshot@@ file $size ${sum%% *}"

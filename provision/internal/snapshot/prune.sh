@@ -1,0 +1,13 @@
+# Kept are this one, whatever time its name tells, as the clock of whoever asked may be behind; the
+# newest ones; and the first of each of the last days that have any: runs that fail take one each,
+# and must not push out the last one from before the trouble. Files of other names are others'.
+taken() { ls -1 -- "$dir" | grep -xE 'etcd-[0-9]{8}T[0-9]{6}\.[0-9]{3}Z\.db' | sort; }
+kept=$(
+	echo "$name"
+	taken | grep -vxF -e "$name" | tail -n "$((keep - 1))"
+	taken | while read -r one; do
+		[ "${one%%T*}" = "${day:-}" ] || echo "$one"
+		day=${one%%T*}
+	done | tail -n "$days"
+)
+taken | grep -vxF -e "$kept" | while read -r old; do rm -f -- "$dir/$old"; done

@@ -1,0 +1,151 @@
+package snapshot
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/droverctl/drover/provision/host"
+)
+
+//go:embed deliver.sh
+var deliverScript string
+
+const (
+	// firstAfter is how long a Timer waits on a master without any snapshot. A new cluster has nothing to save yet.
+	firstAfter = time.Hour
+	// retryAfter is how long a Timer waits after a failure.
+	retryAfter = 15 * time.Minute
+	// deliveryLimit is the timeout of a copy, and of the operator's command.
+	deliveryLimit = 30 * time.Minute
+	// sparePercent is the part of a disk that a Timer leaves free. Below it, a kubelet evicts pods by default.
+	sparePercent = 15
+)
+
+// Schedule says when a Timer takes snapshots, and where it delivers them.
+type Schedule struct {
+	Every time.Duration
+	// Directory, if set, must exist. Its subdirectory Cluster gets the copies, which are pruned like the snapshots.
+	Directory, Cluster string
+	// Command, if set, is a program and its arguments. It gets the path of a snapshot as its last argument.
+	Command []string
+}
+
+// Timer takes snapshots on the master that this process runs on. It is not safe for concurrent use.
+type Timer struct {
+	schedule Schedule
+	master   Runner
+	layout   layout
+	started  time.Time
+	spare    int // percent of a disk
+	take     attempt
+	copy     attempt
+	command  attempt
+}
+
+// attempt is the last result of a step that is repeated after a failure.
+type attempt struct {
+	done   string // the snapshot that it last succeeded with
+	failed time.Time
+	err    error
+}
+
+// NewTimer returns a timer that starts at now.
+func NewTimer(s Schedule, master Runner, now time.Time) *Timer {
+	return &Timer{schedule: s, master: master, layout: defaultLayout(), started: now, spare: sparePercent}
+}
+
+// Tick takes a snapshot if the newest one on this master is too old, and returns it; otherwise nil. It then delivers
+// the newest one, unless it has already. Call it about once a minute. A step that has failed is tried again after 15
+// minutes, and its error is returned until then.
+func (t *Timer) Tick(ctx context.Context, now time.Time) (*Taken, error) {
+	name, at, err := t.newest(now)
+	if err != nil {
+		return nil, err
+	}
+	due := at.Add(t.schedule.Every)
+	if name == "" {
+		due = t.started.Add(min(firstAfter, t.schedule.Every))
+	}
+	var taken *Taken
+	var errs []error
+	if !now.Before(due) {
+		next := now.UTC().Format(nameLayout)
+		errs = append(errs, t.take.try(next, now, func() error {
+			s, err := take(ctx, t.master, now, t.layout, ".timer-", strconv.Itoa(t.spare))
+			if err == nil {
+				taken, name = &s, next
+			}
+			return err
+		}))
+	}
+	file := path.Join(t.layout.dir, name)
+	if name != "" && t.schedule.Directory != "" {
+		errs = append(errs, t.copy.try(name, now, func() error { return t.copyToDirectory(ctx, file) }))
+	}
+	if name != "" && len(t.schedule.Command) > 0 {
+		errs = append(errs, t.command.try(name, now, func() error { return t.handToCommand(ctx, file) }))
+	}
+	return taken, errors.Join(errs...)
+}
+
+// try runs step for the snapshot name, unless it has succeeded with it or has failed a short while ago.
+func (a *attempt) try(name string, now time.Time, step func() error) error {
+	if a.done == name || a.err != nil && now.Sub(a.failed).Abs() < retryAfter {
+		return a.err
+	}
+	if a.err = step(); a.err != nil {
+		a.failed = now
+	} else {
+		a.done = name
+	}
+	return a.err
+}
+
+// newest returns the name and time of the newest snapshot, or "". It ignores those from the future, which a wrong clock
+// has named: they would stop the timer.
+func (t *Timer) newest(now time.Time) (name string, at time.Time, err error) {
+	entries, err := os.ReadDir(t.layout.dir) // sorted by name, and so by time
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", at, err
+	}
+	for _, e := range slices.Backward(entries) {
+		if at, err := time.Parse(nameLayout, e.Name()); err == nil && !at.After(now) {
+			return e.Name(), at, nil
+		}
+	}
+	return "", at, nil
+}
+
+func (t *Timer) copyToDirectory(ctx context.Context, file string) error {
+	_, err := t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: []string{
+		"sh", "-c", withPruning(deliverScript), "drover-etcd-snapshot-deliver", file, t.schedule.Directory, t.schedule.Cluster,
+		strconv.Itoa(Keep), strconv.Itoa(KeepDays), t.layout.db, strconv.Itoa(t.spare), t.master.Name(),
+	}})
+	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
+		err = errors.New(exit.Stderr)
+	}
+	if err != nil {
+		return fmt.Errorf("%s was not copied to %s: %w", file, t.schedule.Directory, err)
+	}
+	return nil
+}
+
+// handToCommand runs the operator's command. Its arguments and its output stay out of the error: they may have secrets.
+func (t *Timer) handToCommand(ctx context.Context, file string) error {
+	_, err := t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: append(slices.Clone(t.schedule.Command), file)})
+	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
+		err = fmt.Errorf("exit code %d; run it by hand on %s to see why", exit.Exit, t.master.Name())
+	}
+	if err != nil {
+		return fmt.Errorf("%s did not take %s: %w", t.schedule.Command[0], file, err)
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package snapshot
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/droverctl/drover/provision/internal/local"
+)
+
+func TestTimer(t *testing.T) {
+	a, _ := begin(t)
+	a.ctl(t, "put", "k", "v")
+	top, handed := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "handed")
+	copies := layout{dir: filepath.Join(top, "prod1")}
+	timer := NewTimer(Schedule{
+		Every: 6 * time.Hour, Directory: top, Cluster: "prod1",
+		Command: []string{"sh", "-c", `echo secret >&2; [ -e "$0" ] && echo "${1##*/}" >>"$0"`, handed},
+	}, local.Host("m1"), noon)
+	timer.layout, timer.spare = a, 0
+	tick := func(after time.Duration, takes bool, errs ...string) {
+		t.Helper()
+		taken, err := timer.Tick(t.Context(), noon.Add(after))
+		if (taken != nil) != takes || (err != nil) != (len(errs) > 0) {
+			t.Fatalf("after %s: %v, %v", after, taken, err)
+		}
+		for _, want := range errs {
+			if !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+				t.Errorf("after %s: %v, want %q", after, err, want)
+			}
+		}
+	}
+	put := func(path string) {
+		t.Helper()
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	tick(59*time.Minute, false)
+	tick(time.Hour, true, "is no directory", "exit code 1")
+	if err := os.Mkdir(top, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	put(handed)
+	tick(time.Hour+time.Minute, false, "is no directory", "exit code 1")
+	tick(time.Hour+retryAfter, false)
+	tick(6*time.Hour, false)
+	first := []string{"etcd-20261129T130000.000Z.db"}
+	if text, _ := os.ReadFile(handed); !slices.Equal(copies.held(t), first) || !slices.Equal(strings.Fields(string(text)), first) {
+		t.Errorf("copied are %v, handed over %q", copies.held(t), text)
+	}
+
+	// A drover run's unfinished snapshot stays, one from the future does not stop the timer, and copies are pruned.
+	put(filepath.Join(a.dir, ".etcd-unfinished"))
+	put(filepath.Join(a.dir, noon.AddDate(1, 0, 0).Format(nameLayout)))
+	for minute := range 9 {
+		put(filepath.Join(copies.dir, noon.Add(time.Duration(minute)*time.Minute).Format(nameLayout)))
+	}
+	tick(7*time.Hour, true)
+	if held := a.held(t); len(held) != 4 || len(copies.held(t)) != 1+Keep {
+		t.Errorf("kept are %v, and the copies %v", held, copies.held(t))
+	}
+
+	damaged := noon.Add(8 * time.Hour).Format(nameLayout)
+	put(filepath.Join(a.dir, damaged))
+	tick(8*time.Hour, false, "is not what its digest says")
+	timer.spare = 100
+	tick(15*time.Hour, false, "a snapshot that leaves etcd some", "a copy needs")
+	if held := copies.held(t); len(held) != 1+Keep || slices.Contains(held, damaged) {
+		t.Errorf("the copies are %v", held)
+	}
+}
