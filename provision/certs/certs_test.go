@@ -1,0 +1,129 @@
+package certs
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/internal/pki"
+)
+
+const day = 24 * time.Hour
+
+var made = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// install writes the certificates of a host below a directory, which it returns. All its units are active.
+func install(t *testing.T, h inventory.Host) string {
+	root, cas := t.TempDir(), map[pki.CAName]pki.Authority{}
+	put := func(path string, content []byte) {
+		must(0, os.MkdirAll(filepath.Dir(root+path), 0o700))
+		must(0, os.WriteFile(root+path, content, 0o700))
+	}
+	for _, ca := range authorities(h) {
+		cas[ca.Name] = must(pki.NewCA(ca.CommonName, made, pki.CAValidity))
+		put(ca.Cert.Path, cas[ca.Name].CertPEM())
+		put(ca.Key.Path, must(cas[ca.Name].Key.PEM()))
+	}
+	address := netip.MustParseAddr("10.0.0.1")
+	for _, c := range leaves(h) {
+		c.Leaf.IPs = []netip.Addr{address}
+		cert, _, err := cas[c.CA].Issue(c.Leaf, made)
+		put(c.Cert.Path, must(cert, err))
+	}
+	for _, k := range kubelets() {
+		cert, key, err := cas[pki.ClusterCA].Issue(pki.KubeletClientLeaf(pki.Host{Name: h.Name}), made)
+		put(k.path, must(slices.Concat(cert, key), err))
+	}
+	put("/systemctl", []byte("#!/bin/sh\necho active\n"))
+	t.Setenv("PATH", root+":"+os.Getenv("PATH"))
+	return root
+}
+
+func TestNoKeyLeavesAHost(t *testing.T) {
+	h := inventory.Host{Name: "m1", Role: inventory.RoleMaster}
+	root := install(t, h)
+	text := string(must(os.ReadFile(root + kubeletServerPath)))
+	must(0, os.WriteFile(root+kubeletServerPath, []byte(strings.Replace(text, "-----END CERTIFICATE-----\n", "", 1)), 0o600))
+	out := string(must(hosttest.Local{}.Probe(t.Context(), host.Cmd{Argv: []string{"sh", "-c", script(h, root)}})).Stdout)
+	if !strings.Contains(out, marker+"end") || strings.Contains(out, "END EC PRIVATE KEY") || strings.Contains(out, "\nMHcCAQEE") {
+		t.Error(out)
+	}
+}
+
+func TestWhatRenewsACertificate(t *testing.T) {
+	for name, c := range map[string]struct {
+		age     time.Duration
+		change  func(c *inventory.Cluster, m, n found)
+		want    string // pairs of HOST/NAME and its renewer
+		problem string
+	}{
+		"all is well": {want: "m1/ca nothing m1/apiserver controller m1/etcd/peer controller m1/kube-proxy controller n1/kube-proxy apply n1/kubelet-server kubelet"},
+		"no controller": {
+			change: func(_ *inventory.Cluster, m, _ found) { delete(m.running, manifests.ControllerUnit) },
+			want:   "m1/apiserver apply n1/kubelet-server nothing n1/kubelet-client kubelet", problem: "m1, n1: kubelet-server is not renewed",
+		},
+		"no key of a CA": {
+			change: func(_ *inventory.Cluster, m, _ found) { delete(m.keys, pki.Dir+"/etcd/ca.key") },
+			want:   "m1/etcd/peer apply m1/apiserver controller", problem: "etcd/ca.key is absent",
+		},
+		"a foreign one": {
+			change: func(_ *inventory.Cluster, m, n found) {
+				m.files[pki.Dir+"/kube-proxy.crt"] = n.files[pki.Dir+"/kube-proxy.crt"]
+			},
+			want: "m1/kube-proxy apply", problem: "m1: drover did not make kube-proxy",
+		},
+		"no rotation": {
+			change: func(c *inventory.Cluster, _, _ found) {
+				c.KubeNodes[0].Kubelet.Config = inventory.Settings{"rotateCertificates": false}
+			},
+			want: "n1/kubelet-client nothing m1/kubelet-client kubelet", problem: "rotateCertificates off",
+		},
+		"late":    {age: 340 * day, want: "n1/kube-proxy apply", problem: "m1, n1: kube-proxy ends within 30 days"},
+		"expired": {age: 366 * day, want: "m1/apiserver controller n1/kubelet-client nothing", problem: "kubelet-client has expired"},
+	} {
+		cluster := &inventory.Cluster{
+			KubeMasters: []inventory.Host{{Name: "m1", Role: inventory.RoleMaster}},
+			KubeNodes:   []inventory.Host{{Name: "n1", Role: inventory.RoleNode}, {Name: "n2", Role: inventory.RoleNode}},
+		}
+		seen := map[string]found{}
+		for _, h := range cluster.Hosts()[:2] {
+			seen[h.Name] = must(look(t.Context(), hosttest.Local{Banner: "welcome"}, script(h, install(t, h))))
+		}
+		if c.change != nil {
+			c.change(cluster, seen["m1"], seen["n1"])
+		}
+		r := judge(cluster, seen, map[string]error{"n2": errors.New("off")}, made.Add(c.age))
+		var have []string
+		for _, cert := range r.Certificates {
+			have = append(have, fmt.Sprintf("%s/%s %s", cert.Host, cert.Name, cert.RenewedBy))
+			if cert.UsedBy == "" {
+				t.Errorf("%s has no user", cert.Name)
+			}
+		}
+		for pair := range slices.Chunk(strings.Fields(c.want), 2) {
+			if !slices.Contains(have, strings.Join(pair, " ")) {
+				t.Errorf("%s: no %v in %q", name, pair, have)
+			}
+		}
+		if problems := strings.Join(r.Problems, "\n"); !strings.Contains(problems, c.problem) || (problems == "") != (c.problem == "") || !slices.Equal(r.NotRead, []string{"n2"}) {
+			t.Errorf("%s: %v were not read; problems:\n%s", name, r.NotRead, problems)
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package certs
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/pki"
+)
+
+// Read reads the certificates of all hosts. Hosts that cannot be read are in Report.Unreachable.
+func Read(ctx context.Context, c *inventory.Cluster, o fleet.Options) Report {
+	source := observed.ReadOnly(c, o)
+	defer source.Fleet.Close()
+	ready := make(chan struct{})
+	close(ready)
+	var mu sync.Mutex
+	seen := map[string]found{}
+	unreachable := source.Fleet.ConnectAll(ctx, c.Hosts(), func(string) <-chan struct{} { return ready }, func(ctx context.Context, r fleet.Reader) error {
+		h, _ := c.Host(r.Name())
+		f, err := look(ctx, r, script(h, ""))
+		if err != nil {
+			return err
+		}
+		source.Fleet.Suspend(h.Name) // saves memory
+		mu.Lock()
+		defer mu.Unlock()
+		seen[h.Name] = f
+		return nil
+	})
+	return judge(c, seen, unreachable, source.Now())
+}
+
+// found is what one host has.
+type found struct {
+	files   map[string]file // the certificates that exist, by path
+	keys    map[string]bool // the CA keys that exist, by path
+	running map[string]bool // the units that are active
+}
+
+// file is a file that should have a certificate.
+type file struct {
+	pki.Description
+	damaged bool
+	plain   bool // no link, and a single certificate
+}
+
+const marker = "@@drover-certs@@ "
+
+// lookScript prints certificates. A kubelet's files also have its keys, so sed stops at the next line of dashes,
+// whatever that line says.
+const lookScript = `# drover certs
+export LC_ALL=C
+echo
+for f in %[2]s; do
+[ -e "%[1]s$f" ] || continue
+if [ -L "%[1]s$f" ]; then echo "` + marker + `link $f"; else echo "` + marker + `file $f"; fi
+sed -n '/^-----BEGIN CERTIFICATE-----/,/^-----/p' "%[1]s$f" || exit
+echo
+done
+for f in %[3]s; do [ ! -s "%[1]s$f" ] || echo "` + marker + `key $f"; done
+for u in %[4]s; do
+state=$(systemctl show --property=ActiveState --value "$u") || exit
+[ "$state" != active ] || echo "` + marker + `running $u"
+done
+echo "` + marker + `end"
+`
+
+// script returns the script for a host. root is a prefix of all paths, for tests.
+func script(h inventory.Host, root string) string {
+	var paths, keys []string
+	for _, ca := range authorities(h) {
+		paths, keys = append(paths, ca.Cert.Path), append(keys, ca.Key.Path)
+	}
+	for _, c := range leaves(h) {
+		paths = append(paths, c.Cert.Path)
+	}
+	for _, k := range kubelets() {
+		paths = append(paths, k.path)
+	}
+	return fmt.Sprintf(lookScript, root, strings.Join(paths, " "), strings.Join(keys, " "), manifests.KubeletUnit+" "+manifests.ControllerUnit)
+}
+
+func look(ctx context.Context, h host.Reader, script string) (found, error) {
+	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script)})
+	if err != nil {
+		return found{}, err
+	}
+	out, err := res.Output(marker)
+	if err != nil {
+		return found{}, fmt.Errorf("%s: reading its certificates: %w", h.Name(), err)
+	}
+	f := found{map[string]file{}, map[string]bool{}, map[string]bool{}}
+	for _, s := range out.Sections {
+		switch s.Name {
+		case "file", "link":
+			d, err := pki.Describe([]byte(s.Body))
+			f.files[s.Args] = file{d, err != nil, s.Name == "file" && strings.Count(s.Body, "-----BEGIN ") == 1}
+		case "key":
+			f.keys[s.Args] = true
+		case "running":
+			f.running[s.Args] = true
+		}
+	}
+	return f, nil
+}

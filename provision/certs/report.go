@@ -1,0 +1,186 @@
+package certs
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/listing"
+)
+
+// Report is what `drover certs` shows.
+type Report struct {
+	SchemaVersion int           `json:"schema_version"`
+	Cluster       string        `json:"cluster"`
+	Certificates  []Certificate `json:"certificates"` // in the order of the inventory's hosts
+	// Problems has a line for each thing to do, with its hosts and its fix.
+	Problems []string `json:"problems"`
+	// NotRead names the hosts in Unreachable, which has their errors.
+	NotRead     []string         `json:"not_read"`
+	Unreachable map[string]error `json:"-"`
+}
+
+// Certificate is one certificate on one host.
+type Certificate struct {
+	Host      string    `json:"host"`
+	Name      string    `json:"name"`
+	Path      string    `json:"path"`
+	Subject   string    `json:"subject"`
+	NotAfter  time.Time `json:"not_after"`
+	DaysLeft  int       `json:"days_left"` // whole days; negative once it has expired
+	UsedBy    string    `json:"used_by"`
+	RenewedBy Renewer   `json:"renewed_by"`
+}
+
+// Renewer is what renews a certificate, as things are now.
+type Renewer string
+
+// The renewers.
+const (
+	ByController Renewer = "controller" // drover's controller on the same master, 60 days before the end
+	ByKubelet    Renewer = "kubelet"    // after 70 to 90 % of its validity
+	ByApply      Renewer = "apply"      // only a `drover apply` in its last 30 days, or later
+	ByNothing    Renewer = "nothing"
+)
+
+// judgement collects a Report.
+type judgement struct {
+	Report
+	now      time.Time
+	approver bool                // a controller runs, or may run on a master that was not read
+	troubles []string            // in the order found
+	hosts    map[string][]string // by trouble
+}
+
+// judge returns the report of what was seen on the hosts.
+func judge(c *inventory.Cluster, seen map[string]found, unreachable map[string]error, now time.Time) Report {
+	j := judgement{now: now, hosts: map[string][]string{}, Report: Report{
+		SchemaVersion: 1, Cluster: c.Name, Certificates: []Certificate{}, Problems: []string{}, NotRead: []string{}, Unreachable: unreachable,
+	}}
+	j.approver = slices.ContainsFunc(c.KubeMasters, func(m inventory.Host) bool {
+		return unreachable[m.Name] != nil || seen[m.Name].running[manifests.ControllerUnit]
+	})
+	for _, h := range c.Hosts() {
+		switch f := seen[h.Name]; {
+		case unreachable[h.Name] != nil:
+			j.NotRead = append(j.NotRead, h.Name)
+		case len(f.files) == 0:
+			j.trouble(h, "there are no certificates: `drover apply` makes them")
+		default:
+			j.authorities(h, f)
+			j.leaves(h, f)
+			j.kubelet(h, f)
+		}
+	}
+	for _, text := range j.troubles {
+		j.Problems = append(j.Problems, listing.Short(j.hosts[text], 3)+": "+text)
+	}
+	return j.Report
+}
+
+// trouble notes a problem. Hosts with the same one share a line.
+func (j *judgement) trouble(h inventory.Host, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	hosts := j.hosts[text]
+	if hosts == nil {
+		j.troubles = append(j.troubles, text)
+	}
+	if len(hosts) == 0 || hosts[len(hosts)-1] != h.Name {
+		j.hosts[text] = append(hosts, h.Name)
+	}
+}
+
+// readable returns the certificate at a path. If there is none, it notes that as a problem.
+func (j *judgement) readable(h inventory.Host, f found, name, path string) (file, bool) {
+	cert, there := f.files[path]
+	if !there || cert.damaged {
+		j.trouble(h, "%s is absent or damaged: see `drover help certificates`", name)
+	}
+	return cert, there && !cert.damaged
+}
+
+func (j *judgement) add(h inventory.Host, name, path string, cert file, by Renewer) {
+	const day = 24 * time.Hour
+	left := cert.NotAfter.Sub(j.now)
+	if left <= 0 {
+		left -= day
+	}
+	j.Certificates = append(j.Certificates, Certificate{h.Name, name, path, cert.Subject, cert.NotAfter, int(left / day), usedBy(name), by})
+}
+
+func (j *judgement) authorities(h inventory.Host, f found) {
+	for _, ca := range authorities(h) {
+		cert, ok := j.readable(h, f, string(ca.Name), ca.Cert.Path)
+		if !ok {
+			continue
+		}
+		j.add(h, string(ca.Name), ca.Cert.Path, cert, ByNothing)
+		for _, p := range pki.Lifetime(cert.Description, j.now) {
+			j.trouble(h, "%s: see `drover help recovery`", p.Summary)
+		}
+	}
+}
+
+func (j *judgement) leaves(h inventory.Host, f found) {
+	master, cas := h.Role == inventory.RoleMaster, authorities(h)
+	if master && !f.running[manifests.ControllerUnit] {
+		j.trouble(h, "%s does not run, so certificates are not renewed there: run `drover apply`", manifests.ControllerUnit)
+	}
+	for _, c := range leaves(h) {
+		cert, ok := j.readable(h, f, c.Name, c.Cert.Path)
+		if !ok {
+			continue
+		}
+		ca := cas[slices.IndexFunc(cas, func(ca pki.CA) bool { return ca.Name == c.CA })]
+		issuer, by := f.files[ca.Cert.Path], ByApply
+		switch foreign := c.Foreign(cert.Description, issuer.Description); {
+		case issuer.KeyID == "": // reported with the CAs
+		case foreign != nil:
+			j.trouble(h, "drover did not make %s: %v; `drover apply` replaces it", c.Name, foreign)
+		case !cert.NotAfter.Before(issuer.NotAfter): // it ends with its CA
+			by = ByNothing
+		case master && !f.keys[ca.Key.Path]:
+			j.trouble(h, "%s is absent, so certificates are not renewed there: run `drover apply`", ca.Key.Path)
+		case master && cert.plain && f.running[manifests.ControllerUnit]:
+			by = ByController
+		}
+		j.add(h, c.Name, c.Cert.Path, cert, by)
+		switch left := cert.NotAfter.Sub(j.now); {
+		case by == ByNothing:
+		case left <= 0 || j.now.Before(cert.NotBefore):
+			j.trouble(h, "%s is not valid now: `drover apply` renews it", c.Name)
+		case left < pki.RenewBefore:
+			j.trouble(h, "%s ends within 30 days: `drover apply` renews it", c.Name)
+		}
+	}
+}
+
+func (j *judgement) kubelet(h inventory.Host, f found) {
+	const anew = "delete " + kubeletServerPath + " there, and run `drover apply`"
+	for _, k := range kubelets() {
+		cert, ok := j.readable(h, f, k.name, k.path)
+		if !ok {
+			continue
+		}
+		left, by := cert.NotAfter.Sub(j.now), ByNothing
+		switch {
+		case left <= 0 && !k.approved: // the kubelet needs it to ask for a new one
+			j.trouble(h, "%s has expired: %s", k.name, anew)
+		case !k.rotates(h):
+			j.trouble(h, "%s is not renewed: the inventory turns the kubelet's %s off", k.name, k.setting)
+		case !f.running[manifests.KubeletUnit]:
+			j.trouble(h, "%s does not run, so its certificates are not renewed: run `drover apply`", manifests.KubeletUnit)
+		case k.approved && !j.approver:
+			j.trouble(h, "%s is not renewed: no master runs %s, which approves it; run `drover apply`", k.name, manifests.ControllerUnit)
+		case left < cert.NotAfter.Sub(cert.NotBefore)/12: // a kubelet asks when a tenth is left, at the latest
+			by = ByKubelet
+			j.trouble(h, "the kubelet should have renewed %s by now: see `kubectl get csr`, or %s", k.name, anew)
+		default:
+			by = ByKubelet
+		}
+		j.add(h, k.name, k.path, cert, by)
+	}
+}
