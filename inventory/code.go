@@ -44,6 +44,7 @@ const (
 	CodeThreshold          = "inventory-threshold"
 	CodeDate               = "inventory-date"
 	CodeWait               = "inventory-wait" // wait is set for a BIG-IP that drover configures
+	CodePath               = "inventory-path" // a path on a host that is not absolute
 	CodeURL                = "inventory-url"
 	CodeHostKey            = "inventory-host-key"
 	CodeTaint              = "inventory-taint"

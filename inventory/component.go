@@ -66,6 +66,10 @@ type Etcd struct {
 	Where     Where  `json:"-"`
 	Version   string `json:"version"`
 	ExtraArgs Args   `json:"extra_args,omitempty"`
+	// SnapshotEvery is the time between two snapshots by drover's controller. 0 means that it takes none.
+	SnapshotEvery     Seconds  `json:"snapshot_every_seconds"`
+	SnapshotDirectory string   `json:"snapshot_directory,omitempty"` // absolute path on the masters; gets copies
+	SnapshotCommand   []string `json:"snapshot_command,omitempty"`   // program and arguments; gets the path of each snapshot
 }
 
 // Containerd is the container runtime.

@@ -1,5 +1,12 @@
 package inventory
 
+import (
+	"fmt"
+	"strings"
+
+	"github.com/droverctl/drover/inventory/diag"
+)
+
 // This file decodes the inventory's blocks for components and downloads. Calls such as b.version("version", &dst)
 // evaluate one attribute, store its value, and report a problem if it is invalid; b.flag reads a boolean. Where
 // keeps the block's position for later error messages.
@@ -11,6 +18,7 @@ func decodeComponent(b *block, c *Cluster) {
 		c.Etcd.Where = b.where
 		b.version("version", &c.Etcd.Version)
 		b.args("extra_args", &c.Etcd.ExtraArgs)
+		decodeSnapshots(b, &c.Etcd)
 	case containerdSpec.kind:
 		c.Containerd.Where = b.where
 		b.version("version", &c.Containerd.Version)
@@ -39,6 +47,20 @@ func decodeComponent(b *block, c *Cluster) {
 		decodeProgram(b, &c.ControllerManager)
 	case "scheduler":
 		decodeProgram(b, &c.Scheduler)
+	}
+}
+
+func decodeSnapshots(b *block, e *Etcd) {
+	b.duration("snapshot_every", &e.SnapshotEvery, span{0, 24 * 60 * 60})
+	if b.text("snapshot_directory", &e.SnapshotDirectory) && !strings.HasPrefix(e.SnapshotDirectory, "/") {
+		b.d.report(diag.Problem{
+			Code: CodePath, At: b.where.At("snapshot_directory").Ptr(),
+			Summary: fmt.Sprintf("snapshot_directory %q is not an absolute path", e.SnapshotDirectory),
+			Fix:     "write its whole path on the masters, such as " + b.spec.mustAttr("snapshot_directory").example,
+		})
+	}
+	if list, ok := b.texts("snapshot_command"); ok {
+		e.SnapshotCommand = list
 	}
 }
 

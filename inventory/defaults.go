@@ -29,7 +29,7 @@ func defaults(s sources) *Cluster {
 		API:         API{Port: apiServerPort},
 		SSH:         SSH{Become: BecomeNone},
 		Artifacts:   Artifacts{Pull: PullHosts, FanOutPort: 10270},
-		Etcd:        Etcd{Version: "3.6.16"},
+		Etcd:        Etcd{Version: "3.6.16", SnapshotEvery: 6 * 60 * 60},
 		Containerd:  Containerd{Version: "2.2.9", SystemdCgroup: true},
 		Runc:        Component{Version: "1.3.6"},
 		CNI:         Component{Version: "1.9.1"},

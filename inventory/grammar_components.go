@@ -26,7 +26,14 @@ func componentSpec(kind, help, version, restarts string, more ...attrSpec) block
 }
 
 var etcdSpec = componentSpec("etcd", "The database of the cluster, on the masters. They are restarted one by one.",
-	`"3.6.16"`, "etcd", extraArgsAttr("etcd"))
+	`"3.6.16"`, "etcd", extraArgsAttr("etcd"),
+	attrSpec{name: "snapshot_every", example: `"6h"`, restarts: "drover-controller",
+		help: "How often drover's controller takes a snapshot: at least once in 24 hours, or never with `\"0s\"`."},
+	attrSpec{name: "snapshot_directory", example: `"/mnt/backup"`, unset: "none", restarts: "drover-controller",
+		help: "A directory on every master that snapshots are copied to. It must exist."},
+	attrSpec{name: "snapshot_command", example: `["/usr/local/bin/upload", "prod1"]`, unset: "none", restarts: "drover-controller",
+		help: "A program on every master, and its arguments. It runs as root, with the path of a new snapshot as its last argument."},
+)
 
 var runcSpec = componentSpec("runc", "The program that starts containers. Containers that run are left alone.", `"1.3.6"`, "")
 

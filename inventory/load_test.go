@@ -75,7 +75,7 @@ func full() *Cluster {
 			Mirror: "http://mirror.example.net/k8s", Registry: "registry.example.net:5000", RegistryHTTP: true,
 			Lock: "testdata/my.lock.json", Pull: PullPush, FanOut: true, FanOutPort: 10271,
 		},
-		Etcd:       Etcd{Version: "3.6.15", ExtraArgs: Args{"quota-backend-bytes": {"8589934592"}}},
+		Etcd:       Etcd{Version: "3.6.15", ExtraArgs: Args{"quota-backend-bytes": {"8589934592"}}, SnapshotEvery: 6 * 60 * 60},
 		Containerd: Containerd{Version: "2.2.8", RestrictOOMScoreAdj: true, Proxy: "http://proxy.example.net:3128"},
 		Runc:       Component{Version: "1.3.5"},
 		CNI:        Component{Version: "1.9.0"},

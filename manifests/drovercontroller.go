@@ -1,5 +1,7 @@
 package manifests
 
+import "time"
+
 // The names, paths and port of drover's own controller, which runs on the masters.
 const (
 	ControllerName       = "drover-controller" // of its program, its certificate and its Lease
@@ -8,20 +10,37 @@ const (
 	ControllerKubeconfig = "/etc/kubernetes/drover-controller.conf"
 	ControllerPort       = 10270 // health and metrics, plain HTTP on 127.0.0.1
 
+	// RenewalLease is the Lease in kube-system by which masters take turns to renew their certificates.
+	RenewalLease = "drover-certificates"
+
 	// AddressesName is the ConfigMap in kube-system that has the address of each host, by the host's name.
 	AddressesName = "drover-addresses"
 )
 
-// Controller renders the systemd unit and the permissions of drover's controller. They do not depend on the
-// inventory or on drover's version, so that different versions of drover want the same.
-type Controller struct{}
+// Controller renders the systemd unit and the permissions of drover's controller. They do not depend on
+// drover's version, so that different versions of drover want the same.
+type Controller struct {
+	SnapshotEvery     time.Duration // 0 means never
+	SnapshotDirectory string
+	SnapshotCommand   []string
+}
 
 // Files returns the systemd unit.
-func (Controller) Files() ([]File, error) {
-	return collect(func() (File, error) { return fixed(ControllerUnit, UnitDir+"/"+ControllerUnit, Restart) })
+func (c Controller) Files() ([]File, error) {
+	flags := []string{"--snapshot-every=" + c.SnapshotEvery.String()}
+	if c.SnapshotDirectory != "" {
+		flags = append(flags, quote("--snapshot-directory="+c.SnapshotDirectory))
+	}
+	for _, word := range c.SnapshotCommand {
+		flags = append(flags, quote("--snapshot-command="+word))
+	}
+	return collect(func() (File, error) {
+		text, err := render(ControllerUnit, unit{Args: flags})
+		return File{UnitDir + "/" + ControllerUnit, 0o644, text, Restart}, err
+	})
 }
 
 // Objects returns the roles and bindings of ControllerUser.
 func (Controller) Objects() ([]Object, error) {
-	return objects("drover-controller.yaml", struct{ User, Lease, Addresses string }{ControllerUser, ControllerName, AddressesName})
+	return objects("drover-controller.yaml", struct{ User, Lease, Renewal, Addresses string }{ControllerUser, ControllerName, RenewalLease, AddressesName})
 }

@@ -62,7 +62,9 @@ var sets = map[string]interface{ Files() ([]File, error) }{
 	"lab-controller-manager": ControllerManager{Service: labService, ClusterName: "lab", PodCIDR: prefix("10.100.0.0/16")},
 	"lab-scheduler":          Scheduler{labService},
 	"lab-kubelet":            labKubelet, "lab-kube-proxy": labProxy, "lab-containerd": labRuntime,
-	"host": hostFiles{}, "drover-controller": Controller{},
+	"host": hostFiles{}, "drover-controller": Controller{
+		SnapshotEvery: 6 * time.Hour, SnapshotDirectory: "/mnt/backup", SnapshotCommand: []string{"sh", "-c", `upload "$0" 100%`},
+	},
 }
 
 type hostFiles struct{}

@@ -24,7 +24,7 @@ metadata:
 rules:
 # RBAC cannot limit "create" to a name.
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
-- {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: ["{{.Lease}}"], verbs: [get, update]}
+- {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: ["{{.Lease}}", "{{.Renewal}}"], verbs: [get, update]}
 - {apiGroups: [""], resources: [configmaps], resourceNames: ["{{.Addresses}}"], verbs: [list, watch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

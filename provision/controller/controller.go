@@ -23,8 +23,10 @@ import (
 	"k8s.io/client-go/tools/record"
 
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/controller/certificates"
 	"github.com/droverctl/drover/provision/controller/kubeletserving"
 	"github.com/droverctl/drover/provision/controller/loop"
+	"github.com/droverctl/drover/provision/controller/snapshots"
 )
 
 // Options configure a controller.
@@ -34,11 +36,15 @@ type Options struct {
 	Host       string // name of this master, for the Lease and for Events
 	Version    string // drover's version
 	Log        *slog.Logger
+	Snapshots  snapshots.Schedule
 }
 
 // Defaults returns the paths and ports that `drover apply` installs the controller with.
 func Defaults() Options {
-	return Options{Kubeconfig: manifests.ControllerKubeconfig, Listen: fmt.Sprintf("127.0.0.1:%d", manifests.ControllerPort)}
+	return Options{
+		Kubeconfig: manifests.ControllerKubeconfig, Listen: fmt.Sprintf("127.0.0.1:%d", manifests.ControllerPort),
+		Snapshots: snapshots.Schedule{Every: 6 * time.Hour},
+	}
 }
 
 // The times of the election. No loop is urgent, so they are twice those of Kubernetes' own controllers, which
@@ -68,7 +74,7 @@ func Run(ctx context.Context, o Options) error {
 		Events: events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: manifests.ControllerName, Host: o.Host}),
 	}
 	health := newHealth(metrics, o.Version)
-	lead := leader{loops: []loop.Loop{kubeletserving.New(env)}, health: health}
+	lead := leader{loops: []loop.Loop{kubeletserving.New(env), snapshots.New(env, o.Snapshots)}, health: health}
 	election := leaderelection.LeaderElectionConfig{
 		Name: manifests.ControllerName, ReleaseOnCancel: true,
 		LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: retryPeriod,
@@ -87,9 +93,12 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("reporting the start to systemd: %w", err)
 	}
 	o.Log.Info("started", "version", o.Version)
+	var renewing sync.WaitGroup // on every master: without valid certificates there is no leader
+	renewing.Go(func() { certificates.New(env).Run(ctx) })
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
+		defer renewing.Wait()
 		for ctx.Err() == nil {
 			elector.Run(ctx)
 		}

@@ -13,6 +13,8 @@
 //	drift is reported, and only drift is repaired          TestDrift
 //	a setting restarts only the services that use it       TestMaxPodsRestartsKubeletsOnly
 //	kubelets get serving certificates without a run        TestKubeletsGetServingCertificates
+//	masters renew their certificates without a run         TestMastersRenewTheirCertificates
+//	snapshots of etcd are taken and delivered by a timer   TestSnapshotsByTheTimer
 //	API servers restart one at a time, without an outage   TestThreeMastersTwoNodes
 //	a second cluster or another cluster's host is refused  TestRefusals, TestThreeMastersTwoNodes
 //	unsupported changes are refused without side effects   TestRefusals

@@ -76,6 +76,8 @@ type shape struct {
 	Kubernetes, PodCIDR, ServiceCIDR string
 	Etcd                             string // its version; drover's default when empty
 	BlockSize                        int
+	// Snapshots are the attributes of the etcd block that are about snapshots.
+	Snapshots string
 }
 
 func (s shape) masters() []string { return s.numbered("kube-master", s.Masters) }
@@ -201,6 +203,7 @@ artifacts {
 }
 etcd {
   {{with .shape.Etcd}}version = "{{.}}"{{end}}
+  {{.shape.Snapshots}}
   extra_args = { {{range $k, $v := .shape.EtcdArgs}}"{{$k}}" = "{{$v}}" {{end}} }
 }
 kubelet {

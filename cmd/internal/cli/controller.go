@@ -19,8 +19,9 @@ func controllerCommand(a *app) *cobra.Command {
 		Use:   "controller",
 		Short: "Run the service that apply installs on the masters",
 		Long: `Run drover's controller until it is stopped. You need not call this: apply installs
-it on the masters as drover-controller.service. One master leads, and approves the
-kubelets' requests for serving certificates. It reads no inventory.`,
+it on the masters as drover-controller.service. One master leads: it approves the
+kubelets' requests for serving certificates and takes snapshots of etcd. Each master
+renews its own certificates. It reads no inventory.`,
 		Example: "  drover controller",
 		Args:    args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) (err error) {
@@ -37,6 +38,9 @@ kubelets' requests for serving certificates. It reads no inventory.`,
 	}
 	c.Flags().StringVar(&o.Kubeconfig, "kubeconfig", o.Kubeconfig, "`file` by which it reaches the API")
 	c.Flags().StringVar(&o.Listen, "listen", o.Listen, "`address` on which it serves /healthz and /metrics")
+	c.Flags().DurationVar(&o.Snapshots.Every, "snapshot-every", o.Snapshots.Every, "`duration` between two snapshots of etcd; 0s for none")
+	c.Flags().StringVar(&o.Snapshots.Directory, "snapshot-directory", "", "`directory` that snapshots are copied to")
+	c.Flags().StringArrayVar(&o.Snapshots.Command, "snapshot-command", nil, "a `word` of the command that gets each snapshot; once for each word")
 	return c
 }
 

@@ -19,6 +19,7 @@ func noChecks() []string {
 	return []string{
 		"drover-lab", "kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler", // programs
 		"bash-completion", "conntrack-tools", "procps-ng", // packages
+		"kubelet-client", "kubelet-server", // certificates
 		"certificate-allowlist", "maximum-prefix", "node-ttl", "warning-only", // settings of others
 	}
 }

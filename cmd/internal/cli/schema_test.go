@@ -31,6 +31,10 @@ func TestOutputsKeepToTheirSchemas(t *testing.T) {
 		h.Machine.HandleScript("# drover bird", func(*hosttest.State, hosttest.Call) host.Result {
 			return host.Result{Stdout: []byte(sessions)}
 		})
+		h.Machine.HandleScript("# drover certs", func(s *hosttest.State, _ hosttest.Call) host.Result {
+			const ca = "/etc/kubernetes/pki/ca.crt"
+			return host.Result{Stdout: []byte("@@drover-certs@@ file " + ca + "\n" + s.Files[ca].Content + "@@drover-certs@@ end\n")}
+		})
 	}
 	run := func(args ...string) string {
 		t.Helper()
@@ -40,7 +44,7 @@ func TestOutputsKeepToTheirSchemas(t *testing.T) {
 		}
 		return string(out)
 	}
-	commands := []string{"plan", "status", "bgp status", "lock show", "history", "preflight"}
+	commands := []string{"plan", "status", "bgp status", "lock show", "history", "preflight", "certs"}
 	schemas := map[string]string{}
 	for _, c := range commands {
 		schemas[c] = run(append(strings.Fields(c), "schema")...)
@@ -64,7 +68,7 @@ func TestOutputsKeepToTheirSchemas(t *testing.T) {
 	run("apply", "--auto-approve")
 	check("when all is well", map[string]string{
 		"plan": `"uid": "`, "status": `"leader": "`, "history": `"outcome": "done"`, "lock show": `"released": true`,
-		"bgp status": `"peer": "10.90.0.7"`,
+		"bgp status": `"peer": "10.90.0.7"`, "certs": `"renewed_by": "nothing"`,
 	})
 
 	inventory := filepath.Join(f.Dir, "inventory.hcl")

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -102,6 +103,9 @@ func (w writer) components(c *inventory.Cluster) {
 	b = w.block("etcd")
 	b.set("version", c.Etcd.Version)
 	b.set("extra_args", c.Etcd.ExtraArgs)
+	b.set("snapshot_every", cmp.Or(duration(c.Etcd.SnapshotEvery), "0s")) // without it, the timer would be on
+	b.set("snapshot_directory", c.Etcd.SnapshotDirectory)
+	b.set("snapshot_command", c.Etcd.SnapshotCommand)
 	b = w.block("containerd")
 	b.set("version", c.Containerd.Version)
 	b.set("systemd_cgroup", c.Containerd.SystemdCgroup)

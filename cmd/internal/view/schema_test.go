@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/droverctl/drover/provision/certs"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/status"
 )
@@ -28,7 +29,7 @@ type schema struct {
 func TestSchemasHaveAllFields(t *testing.T) {
 	documents := map[string]any{
 		"bgp-status": status.BGPStatus{}, "capacity": capacityReportJSON{}, "history": historyJSON{}, "lock-show": lockJSON{},
-		"plan": plan.Plan{}, "preflight": preflightJSON{}, "status": status.Status{},
+		"plan": plan.Plan{}, "preflight": preflightJSON{}, "status": status.Status{}, "certs": certs.Report{},
 	}
 	files, err := schemas.ReadDir(".")
 	if err != nil || len(files) != len(documents) {

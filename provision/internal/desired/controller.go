@@ -19,7 +19,9 @@ func (b *builder) controller(h inventory.Host) error {
 			return nil
 		}
 	}
-	files, err := b.Rendered.all(manifests.Controller{}, manifests.Controller{}.Files)
+	etcd := b.Cluster.Etcd
+	unit := manifests.Controller{SnapshotEvery: etcd.SnapshotEvery.Duration(), SnapshotDirectory: etcd.SnapshotDirectory, SnapshotCommand: etcd.SnapshotCommand}
+	files, err := b.Rendered.all(unit, unit.Files)
 	if err != nil {
 		return err
 	}

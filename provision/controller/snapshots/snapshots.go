@@ -1,0 +1,43 @@
+// Package snapshots is the loop that takes snapshots of etcd by a timer. Only the leader runs it, so that the disk of
+// one member is busy at a time. Package snapshot has the rules.
+package snapshots
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/controller/loop"
+	"github.com/droverctl/drover/provision/internal/local"
+	"github.com/droverctl/drover/provision/internal/snapshot"
+)
+
+// Schedule says when snapshots are taken, and where they go.
+type Schedule struct {
+	Every     time.Duration // 0 means never
+	Directory string        // gets copies, if it is set
+	Command   []string      // is run with the path of each snapshot as its last argument, if it is set
+}
+
+// New returns the loop.
+func New(env loop.Env, s Schedule) loop.Loop {
+	started := time.Now()
+	var timer *snapshot.Timer // outlasts a term, so that nothing is delivered twice
+	return loop.NewChore(env, "snapshots", "EtcdSnapshotFailed", func(ctx context.Context, m loop.Master) error {
+		if s.Every <= 0 {
+			return nil
+		}
+		if timer == nil {
+			// With the UID, a cluster never prunes the copies of an earlier one that had its name.
+			schedule := snapshot.Schedule{Every: s.Every, Directory: s.Directory, Cluster: fmt.Sprintf("%s-%.8s", m.Cluster, m.UID), Command: s.Command}
+			master := local.Service{Host: local.Host(m.Host), Unit: "drover-snapshot.service", Parent: manifests.ControllerUnit, Dir: "/run/" + manifests.ControllerName}
+			timer = snapshot.NewTimer(schedule, master, started)
+		}
+		taken, err := timer.Tick(ctx, time.Now())
+		if taken != nil {
+			m.Report("EtcdSnapshotTaken", "took a snapshot of etcd: "+taken.String())
+		}
+		return err
+	})
+}
