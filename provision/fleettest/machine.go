@@ -251,15 +251,16 @@ func artifact(s *hosttest.State, script string) host.Result {
 		return host.Result{Exit: 64, Stderr: []byte("fleettest: not the script of an artifact\n" + script)}
 	}
 	at, name := path.Join(dir, version), path.Base(dir)
-	outdated := s.Below(at)
+	outdated, content := s.Below(at), "#!"+name+" "+version
 	if name == manifests.ControllerName { // its other versions go too, and the record of its unit's start
 		outdated = append(s.Below(dir), between(script, "\nesac\nrm -f ", "\n"))
+		content = "#!" + name // without its version, which each commit changes
 	}
 	for _, old := range outdated {
 		delete(s.Files, old)
 	}
 	file := path.Join(at, name)
-	if err := s.Put(file, "#!"+name+" "+version, 0o755, "root:root"); err != nil {
+	if err := s.Put(file, content, 0o755, "root:root"); err != nil {
 		return host.Result{Exit: 1, Stderr: []byte(err.Error())}
 	}
 	record := fmt.Sprintf("sha256:%s\n%s %s  ./%s\n", sum, stamp(s.Files[file]), digest(s.Files[file].Content), name)
