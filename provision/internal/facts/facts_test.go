@@ -185,7 +185,7 @@ func TestProxiesOfTheirFormerEnvironment(t *testing.T) {
 			dropIn := filepath.Join(bin, "10-more.conf")
 			script := fmt.Sprintf(`#!/bin/sh
 case "$*" in
-*=Id,*) printf 'MainPID=0\nId=idle.service\nLoadState=loaded\n\nMainPID=%d\nId=kubelet.service\nActiveState=active\n' ;;
+*=Id,*) printf 'Id=init.scope\n\nMainPID=0\nId=idle.service\nLoadState=loaded\n\nMainPID=%d\nId=kubelet.service\nActiveState=active\n' ;;
 "show --property=DropInPaths --value kubelet.service") echo '%s' ;;
 "show --property=Environment --value kubelet.service") echo '%s' ;;
 show-environment) echo '%s' ;;

@@ -281,7 +281,7 @@ func (s Scope) digests() string {
 const proxies = `id= pid= of= all= any='(https?|all)_proxy=[^ ]'
 set --
 for w in $units; do
-case $w in Id=*) id=${w#Id=} ;; MainPID=*) pid=${w#MainPID=} ;; esac
+case $w in Id=*.scope) ;; Id=*) id=${w#Id=} ;; MainPID=*) pid=${w#MainPID=} ;; esac
 [ "$id" ] && [ "$pid" ] || continue
 [ "$pid" = 0 ] || { set -- "$@" "/proc/$pid/environ"; of="$of /proc/$pid/environ=$id "; }
 id= pid=
