@@ -51,11 +51,11 @@ type Packages struct {
 // PreflightChecks are the IDs of the host checks, as waivers name them. They are API: never rename
 // or reuse one. A test compares the checks with this list.
 var PreflightChecks = []string{
-	"address-absent", "arch", "bgp-password", "ca-ends", "cgroup-v1", "clock-offset", "disk-free", "dns-broken", "file-missing",
+	"address-absent", "arch", "bgp-password", "ca-ends", "cgroup-v1", "clock-offset", "disk-free", "dns-broken", "file-missing", "firewall-flush",
 	"foreign-cluster", "foreign-cni", "foreign-etcd", "foreign-etcd-data", "foreign-kubelet", "foreign-kubernetes", "foreign-runtime",
-	"hostname-twice", "inodes-free", "kernel-feature", "mac-twice", "machine-id-twice", "mtu-differs",
+	"forward-policy", "hostname-twice", "inodes-free", "kernel-feature", "mac-twice", "machine-id-twice", "mtu-differs",
 	"network-overlap", "os-unproven", "package-missing", "port-taken", "port-unreachable", "product-uuid-twice", "puppet-managed", "read-only",
-	"selinux-enforcing", "sudo-logs", "swap-on", "systemd-missing",
+	"selinux-enforcing", "sudo-logs", "swap-on", "systemd-missing", "unit-overridden",
 }
 
 func decodePreflight(b *block, p *Preflight) {

@@ -19,6 +19,8 @@ type CheckReport struct {
 	Unreachable map[string]error
 	// Unseen lists the parts of the cluster that could not be observed.
 	Unseen []string
+	// Faults lists settings of others that harm the cluster and that `drover apply` leaves alone, each with its fix.
+	Faults []string
 	// Waiting describes the upgrades and BGP passwords that the inventory asks for but `drover apply` leaves.
 	Waiting []string
 	// Run is the active drover run that holds the cluster-wide lock, or nil. Same is true if that run uses the
@@ -29,7 +31,7 @@ type CheckReport struct {
 
 // InSync reports whether everything was observed and matches the inventory.
 func (r CheckReport) InSync() bool {
-	return len(r.Unreachable) == 0 && len(r.Unseen) == 0 && len(r.Plan.Pending()) == 0
+	return len(r.Unreachable) == 0 && len(r.Unseen) == 0 && len(r.Faults) == 0 && len(r.Plan.Pending()) == 0
 }
 
 // Check probes every host in one round trip and compares the result with the inventory. It writes nothing. If
@@ -43,6 +45,7 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 	p, err := client.Plan(ctx, apply.Operation{})
 	if p != nil {
 		r.Plan, r.Unreachable, r.Unseen, r.Waiting = p.Plan, maps.Clone(p.Unreachable), p.Unseen, p.Waiting
+		r.Faults = p.found.Faults
 	}
 	if ctx.Err() != nil { // the observation may be incomplete
 		return r, orCause(ctx, err)

@@ -138,6 +138,7 @@ func (c *Client) propose(ctx context.Context, o operation.Operation, found asses
 	}
 	proposal, err := o.Plan(in)
 	if err == nil {
+		proposal.Wanted = proposal.Wanted.WithCalicoRules(found.State.Probes)
 		return proposal, nil
 	}
 	full := fleet.WithUnreachable(leftOut(found, proposal), err)

@@ -33,6 +33,8 @@ type Host struct {
 
 	// Swap is the active swap space in KiB. A kubelet does not start with swap.
 	Swap atomic.Int64
+	// Firewall is what others have done to its rules.
+	Firewall Firewall
 
 	generation int    // number of earlier machines with this name
 	former     string // the UID of the previous machine's Node
@@ -210,6 +212,9 @@ func (h *Host) wrappedScript(s *hosttest.State, c hosttest.Call) host.Result {
 	switch {
 	case strings.Contains(script, "# drover artifact\n"):
 		return h.install(s, script)
+	case strings.Contains(script, "# drover felix\n"):
+		h.Firewall.NoCalicoRules.Store(false)
+		return host.Result{}
 	case strings.Contains(script, "# drover switch\n"):
 		return switchRelease(s, script)
 	case strings.Contains(script, "# drover switch back\n"):
@@ -217,6 +222,9 @@ func (h *Host) wrappedScript(s *hosttest.State, c hosttest.Call) host.Result {
 	case strings.Contains(script, "systemctl enable --quiet --no-reload "):
 		_, name, _ := strings.Cut(script, "systemctl enable --quiet --no-reload ")
 		name, _, _ = strings.Cut(name, "\n")
+		if name == manifests.KubeProxyUnit {
+			h.Firewall.NoProxyRules.Store(false)
+		}
 		return h.startNoted(s, name, script)
 	}
 	return notSimulated(c)

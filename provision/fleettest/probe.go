@@ -27,6 +27,9 @@ type answer struct {
 func (h *Host) probed(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	a := &h.probe
+	if !h.Firewall.isWell() { // the cache is neither used nor filled
+		a = &answer{}
+	}
 	// BIRD's output depends on other hosts, so it is not cached.
 	if a.script == script && !strings.Contains(script, "'@@drover@@ bird'") && maps.Equal(a.files, s.Files) && maps.Equal(a.units, s.Units) && maps.Equal(a.sysctl, s.Sysctls) {
 		return host.Result{Stdout: a.text}
@@ -125,6 +128,11 @@ func (h *Host) probeOutput(s *hosttest.State, script string) ([]byte, error) {
 		printUnit(&out, s, u)
 	}
 	section("proxies")
+	section("running")
+	out.WriteString(dropIns(s))
+	if strings.Contains(sections["running"], "\ncalico_rules\n") {
+		out.WriteString(h.Firewall.lines(s))
+	}
 	section("commands")
 	for _, c := range words(sections["commands"], "for c in ", ";") {
 		fmt.Fprintln(&out, c)

@@ -38,7 +38,7 @@ func (h *Host) surveyed(s *hosttest.State, c hosttest.Call) host.Result {
 		{"resolv", "nameserver 10.0.0.53\n"}, {"commands", "ip sysctl nft haproxy conntrack curl systemctl apt-get\n"}, {"cgroup", "2\n"},
 		{"disks", disks.String()}, {"drove", drove},
 		{"sudo", ""}, {"resolves", ""}, {"listeners", ""}, {"readonly", ""}, {"lacks", ""}, {"features", ""},
-		{"ours", ""}, {"units", ""}, {"left", ""}, {"authorities", ""},
+		{"ours", ""}, {"units", ""}, {"foreign", dropIns(s) + h.Firewall.policies()}, {"flushes", ""}, {"left", ""}, {"authorities", ""},
 		{"finish", now}, {"end", ""},
 	} {
 		fmt.Fprintf(&out, "@@drover-survey@@ %s\n%s", part[0], part[1])

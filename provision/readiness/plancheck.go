@@ -69,6 +69,10 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 	}
 	in := preflight.Inputs{
 		Cluster: k.Cluster, Facts: seen, Others: k.others(seen), Authorities: k.authorities(), Now: k.hosts.Now(),
+		Starts: func(host, unit string) bool {
+			id := resource.UnitID(host, unit)
+			return slices.ContainsFunc(p.Changes, func(c plan.Change) bool { return c.ID == id && c.Action != plan.NoOp })
+		},
 	}
 	for _, f5 := range k.Cluster.BigIPs {
 		if _, peers := k.State.API.Peers[f5.Name]; !peers && k.State.API.PeersErr == nil && len(k.Scope.Targets) > 0 {

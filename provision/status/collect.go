@@ -72,7 +72,7 @@ func (o *Observation) Status(ctx context.Context) Status {
 	for i, h := range out.Hosts {
 		out.Hosts[i].Network, out.Hosts[i].UnreachedAPIs = network[h.Name], unreached[h.Name]
 	}
-	out.Inventory = o.differences(ctx)
+	out.Inventory, out.running = o.differences(ctx), o.runningProblems()
 	out.Problems = append(out.Problems, out.findProblems()...)
 	return out
 }
@@ -177,7 +177,11 @@ func (o *Observation) components(hostname string) []Component {
 	}
 	out := make([]Component, 0, len(byName))
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		out = append(out, byName[name])
+		c := byName[name]
+		if snap.Running.Programs[c.Unit] != "" { // the installed version is not the one that runs
+			c.Version = "unknown"
+		}
+		out = append(out, c)
 	}
 	return out
 }

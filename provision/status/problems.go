@@ -99,7 +99,7 @@ func (s Status) findProblems() []string {
 	for _, p := range causes {
 		add("%s: %s differs from the inventory: %s: `drover apply` fixes it", p.ID.Host(), p.ID.What(), p.Reason)
 	}
-	out = append(out, s.unreachedProblems()...)
+	out = slices.Concat(out, s.running, s.unreachedProblems())
 	for _, h := range s.Hosts {
 		if h.Unreachable != "" {
 			add("%s: it is unreachable: %s", h.Name, h.Unreachable)

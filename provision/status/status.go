@@ -28,7 +28,8 @@ type Status struct {
 	// Problems is empty if the cluster is healthy.
 	Problems []string `json:"problems"`
 
-	rules []string // descriptions of firewall rules that block the API port
+	rules   []string // descriptions of firewall rules that block the API port
+	running []string // what is wrong although the units are active
 }
 
 // HostStatus is the health of one host of the inventory.
@@ -48,7 +49,7 @@ type HostStatus struct {
 // Component is one program on a host.
 type Component struct {
 	Name    string `json:"name"`
-	Version string `json:"version,omitempty"` // empty if drover does not install it
+	Version string `json:"version,omitempty"` // empty if drover does not install it; "unknown" if another program runs
 	Unit    string `json:"unit,omitempty"`    // empty for programs without a unit, such as runc
 	State   string `json:"state,omitempty"`   // of the unit: "active", "failed", "absent", "unknown", …
 	Why     string `json:"why,omitempty"`     // why the unit is not active

@@ -24,6 +24,10 @@ lines say what, the most important first. 69: a host is unreachable, or did not 
 by the deadline (--deadline, default 1m). Any other code is an error, which the last
 lines explain. Every code but 0 calls for apply.
 
+check also reads which program each unit runs, whether the rules of kube-proxy and
+Calico are there, and the policies of forward chains. A drop-in or a policy that harms
+the cluster is named with its fix, and apply leaves it alone: see "drover help drift".
+
 While a live run with the same inventory holds the fleet's lock, check prints
 "not verified" and that run, and exits with 0. If the run has a different or unknown
 inventory, check names it and exits with 2 if something differs, and otherwise with

@@ -17,7 +17,7 @@ type Topic struct{ Name, Title string }
 func order() []string {
 	return []string{
 		"start", "runs", "ssh", "bigip", "passwords", "puppet", "puppetdb", "nodes", "masters", "upgrade",
-		"controller", "certificates", "snapshots", "capacity", "artifacts", "recovery", "trouble", "lab",
+		"controller", "certificates", "snapshots", "capacity", "artifacts", "recovery", "drift", "trouble", "lab",
 	}
 }
 

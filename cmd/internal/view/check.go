@@ -31,10 +31,11 @@ func (v View) Check(r provision.CheckReport) error {
 		lines = append(lines, "not known: "+why)
 	}
 	lines = append(lines, unreachableLines(r.Unreachable)...)
+	lines = append(lines, r.Faults...)
 	lines = append(lines, differing(r.Plan)...)
 	// Waiting has the lines about pending upgrades, which are always shown.
 	lines = listing.First(lines, maxCheckLines-len(r.Waiting))
-	if pending, all := len(r.Plan.Pending()), len(r.Plan.Changes); !r.InSync() {
+	if pending, all := len(r.Plan.Pending()), len(r.Plan.Changes); pending+len(r.Unreachable)+len(r.Unseen) > 0 {
 		last := fmt.Sprintf("%s: %d of %d resources differ from the inventory", r.Cluster, pending, all)
 		if n := len(r.Unreachable); n > 0 {
 			last += fmt.Sprintf("; %s could not be probed", listing.Count(n, "host"))
@@ -90,6 +91,9 @@ func differing(p plan.Plan) []string {
 		if c.Action != plan.Create {
 			text += ": " + c.Reason
 		}
+		if c.Before["rules"] != "" || strings.Contains(c.Before["active"], ", but ") { // all looks well on the host
+			text += "; fix: `drover apply`"
+		}
 		text = withoutDigests(text)
 		one := index[text]
 		if one == nil {
@@ -110,12 +114,12 @@ func differing(p plan.Plan) []string {
 	return lines
 }
 
-// rank orders differences by importance, the most important first: existing systemd units, readiness conditions and
-// BGP; then other deletions; then other updates; then all creations.
+// rank orders differences by importance, the most important first: existing systemd units, rules, readiness conditions
+// and BGP; then other deletions; then other updates; then all creations.
 func rank(c plan.Change) int {
 	kind, _, _ := strings.Cut(c.ID.What(), ":")
 	switch {
-	case c.Action != plan.Create && slices.Contains([]string{"unit", "ready", "bgp"}, kind):
+	case c.Action != plan.Create && slices.Contains([]string{"unit", "rules", "ready", "bgp"}, kind):
 		return 0
 	case c.Action == plan.Delete:
 		return 1

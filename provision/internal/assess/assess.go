@@ -28,6 +28,7 @@ type Result struct {
 	Warnings []string
 	Unseen   []string // the warnings about parts of the cluster that could not be observed
 	Waiting  []string // the warnings about a pending upgrade or change of a BGP password
+	Faults   []string // the warnings about settings of others that harm the cluster, each with its fix
 
 	// Refusals are the reasons why drover would not change the cluster. They and CannotPlan are set only with
 	// Request.Inspect; otherwise they are returned as errors.
@@ -72,6 +73,7 @@ func Observation(r Request) (Result, error) {
 	a.warnOfNotReset()
 	a.warnOfExcluded()
 	a.warnOfPeerings()
+	a.findFaults()
 	return a.Result, nil
 }
 

@@ -44,6 +44,8 @@ func (s *parser) section(name, body string) error {
 			u.Proxy = true
 			s.Units[s.intern(name)] = u
 		}
+	case "running":
+		s.running(body)
 	case "commands":
 		for _, c := range strings.Fields(body) {
 			s.Commands[s.intern(c)] = true

@@ -188,6 +188,7 @@ func (s Scope) script(before string) script {
 		asked := strings.Join(quoted(slices.Concat([]string{withoutFiles}, s.Units, []string{withoutFiles})), " ")
 		section("units", "units=$("+show+" -- "+asked+"\n) || "+silentSystemd+"\nprintf '%s\\n' \"$units\"")
 		section("proxies", proxies)
+		section("running", s.running())
 	}
 	if len(s.Commands) > 0 {
 		section("commands", fmt.Sprintf(`PATH=$PATH:/usr/sbin:/sbin; for c in %s; do command -v "$c" >/dev/null 2>&1 && echo "$c"; done`,

@@ -24,6 +24,8 @@ type Snapshot struct {
 	Commands map[string]bool
 	// BIRD is the output of Calico's BIRD about its sessions. It is empty if BIRD is not running.
 	BIRD string
+	// Running tells of other programs under the units, and of the firewall.
+	Running Running
 }
 
 // File has the properties of a file.

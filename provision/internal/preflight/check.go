@@ -26,6 +26,8 @@ type Inputs struct {
 	// NewBigIPs names the BIG-IPs with which the cluster is known to have no sessions yet.
 	NewBigIPs []string
 	Now       time.Time
+	// Starts reports whether the plan starts or restarts a unit on a host. It is nil if there is no plan.
+	Starts func(host, unit string) bool
 }
 
 // Identity holds the values that must be unique to a host.
@@ -82,6 +84,9 @@ var checks = []struct {
 	{"foreign-etcd-data", each(foreignEtcdData)},
 	{"foreign-kubernetes", each(foreignKubernetes)},
 	{"foreign-cni", each(foreignCNI)},
+	{"unit-overridden", unitOverridden},
+	{"forward-policy", each(forwardPolicy)},
+	{"firewall-flush", each(firewallFlush)},
 	{"puppet-managed", puppetManaged},
 	{"ca-ends", caExpiry},
 	{"bgp-password", bgpPassword},

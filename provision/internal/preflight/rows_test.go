@@ -393,6 +393,29 @@ func rows(nginx survey.Listener) map[string]row {
 				"FAIL foreign-kubernetes m1: a component of Kubernetes that drover did not make is there: kube-apiserver.service is active (/x)",
 			},
 		},
+		"others' drop-ins and firewalls": {
+			change: func(w *world) {
+				w.member("n2")
+				w.unit("n2", survey.Unit{Name: "kubelet.service", Active: "active", Ours: true})
+				for _, h := range []string{"m1", "n1", "n2"} { // Calico accepts all that a master forwards
+					w.on(h, func(f *survey.Facts) { f.Foreign.Add("drops nft ip filter FORWARD") })
+				}
+				for _, h := range []string{"n1", "n2"} {
+					w.on(h, func(f *survey.Facts) {
+						f.Foreign.Add("drop-in kubelet.service /usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf")
+						f.Foreign.Add("drop-in etcd.service /etc/systemd/system/etcd.service.d/a.conf") // a node gets no etcd
+					})
+				}
+				w.on("m1", func(f *survey.Facts) { f.FlushedBy = "/etc/nftables.conf" })
+			},
+			want: []string{
+				"FAIL unit-overridden n1: the drop-in /usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf replaces ExecStart of kubelet.service",
+				"FAIL forward-policy n1: the iptables chain FORWARD has the policy DROP, so requests through this host to pods fail",
+				"WARN unit-overridden n2: the drop-in /usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf replaces ExecStart of kubelet.service",
+				"WARN forward-policy n2: the iptables chain FORWARD has the policy DROP, so requests through this host to pods fail",
+				"WARN firewall-flush m1: nftables.service is enabled, and /etc/nftables.conf has `flush ruleset`: each reload deletes the rules of kube-proxy and Calico",
+			},
+		},
 		"others' leftovers": {
 			change: func(w *world) {
 				for _, h := range []string{"m1", "n1"} { // etcd's data is a master's business

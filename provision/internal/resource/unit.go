@@ -129,6 +129,8 @@ func (u Unit) Observe(_ context.Context, seen Observation) (plan.State, error) {
 		s["active"] = active + ", but with a proxy that is no longer configured"
 	case slices.ContainsFunc(rollback{u}.helperLinks(), func(path string) bool { return snap.Files[path].Link != "" }):
 		s["active"] = active + ", but its upgrade is unfinished"
+	case Flaw(u, snap) != "":
+		s["active"] = active + ", but " + Flaw(u, snap)
 	}
 	if s["inputs"] == "" || strings.HasPrefix(s["inputs"], begunPrefix) {
 		s["inputs"] = "unknown"
@@ -194,7 +196,10 @@ func (e *DisruptionError) Unwrap() error { return e.Err }
 // are switched back to their previous versions.
 func (u Unit) Apply(ctx context.Context, w Env, c plan.Change) error {
 	err := u.start(ctx, w, c)
-	if err == nil || !u.mayGoBack(c.Action) || errors.As(err, new(*DisruptionError)) {
+	if err == nil {
+		return awaitProxyRules(ctx, w, u, c)
+	}
+	if !u.mayGoBack(c.Action) || errors.As(err, new(*DisruptionError)) {
 		return err
 	}
 	return rollback{u}.switchBack(ctx, w, c, err)

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/droverctl/drover/provision/internal/foreign"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
@@ -82,6 +83,11 @@ type Software struct {
 	Units []Unit `json:"units"` // those of Scope.Units that exist
 	// SystemdError is why the units could not be listed.
 	SystemdError string `json:"systemd_error,omitempty"`
+
+	// Foreign are the drop-ins and firewall policies of others that may get in the way.
+	Foreign foreign.Settings `json:"foreign,omitzero"`
+	// FlushedBy is the file of an enabled nftables.service, if it deletes all rules.
+	FlushedBy string `json:"rules_flushed_by,omitempty"`
 }
 
 // Installation describes an existing Kubernetes installation on the host.

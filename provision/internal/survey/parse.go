@@ -119,6 +119,12 @@ func (p *parser) section(name, body string) (err error) {
 		}
 	case "units":
 		p.units(body)
+	case "foreign":
+		for line := range strings.Lines(body) {
+			p.Foreign.Add(line)
+		}
+	case "flushes":
+		p.FlushedBy = strings.TrimSpace(body)
 	case "left": // leftovers of any Kubernetes installation
 		return eachLine(body, p.left)
 	case "drove": // traces of earlier drover runs

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/foreign"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
@@ -42,7 +43,8 @@ func (s Scope) script(meanwhile string) string {
 	return host.Header("survey", [][2]string{
 		{"commands", list(s.Commands)}, {"units", list(s.Units)}, {"names", list(s.Names)}, {"files", list(s.Files)},
 		{"authorities", list(authorities())}, {"marker", marker},
-	}...) + listenersScript + sudoScript + "meanwhile() {\n" + meanwhile + "}\n" + script
+	}...) + listenersScript + sudoScript + "meanwhile() {\n" + meanwhile + "}\n" +
+		"foreign() (\nroot=\nexec </dev/null 2>/dev/null\n" + foreign.Script(true) + ")\n" + script
 }
 
 // authorities returns the paths of the cluster's CA certificates.

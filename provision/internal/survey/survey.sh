@@ -102,6 +102,13 @@ section units
 # shellcheck disable=SC2086
 systemctl show --property=Id,LoadState,ActiveState,UnitFileState,FragmentPath -- $units || echo "Silent=systemd does not tell of its units: $(systemctl show --property=Version 2>&1 >/dev/null)"
 
+section foreign; foreign
+
+section flushes
+for f in /etc/nftables.conf /etc/sysconfig/nftables.conf; do
+  if grep -qsE '^[[:space:]]*flush[[:space:]]+ruleset[[:space:]]*($|[;#]|ip([^6]|$))' "$f" && systemctl is-enabled --quiet nftables.service 2>/dev/null; then echo "$f"; break; fi
+done
+
 section left
 for f in /etc/kubernetes/*; do [ -e "$f" ] && echo "kubernetes ${f##*/}"; done
 for f in /etc/cni/net.d/*.conf /etc/cni/net.d/*.conflist /etc/cni/net.d/*.json; do [ -e "$f" ] && echo "cni ${f##*/}"; done

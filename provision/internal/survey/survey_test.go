@@ -229,7 +229,7 @@ func TestTheScriptOnlyLooks(t *testing.T) {
 	}
 	// Run with these programs alone, and no others, it gets to its end.
 	bin := t.TempDir()
-	for _, name := range []string{"sh", "cat", "date", "uname", "nproc", "id", "ip", "find", "readlink", "df", "stat", "systemctl", "timeout", "getent"} {
+	for _, name := range []string{"sh", "cat", "date", "uname", "nproc", "id", "ip", "find", "readlink", "df", "stat", "systemctl", "timeout", "getent", "grep"} {
 		path, err := exec.LookPath(name)
 		if err != nil {
 			continue

@@ -1,0 +1,56 @@
+package fleettest
+
+import (
+	"strings"
+	"sync/atomic"
+
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host/hosttest"
+)
+
+// Firewall is the state of a simulated host's firewall. The zero value is well.
+type Firewall struct {
+	// NoProxyRules and NoCalicoRules mean that the rules were flushed. A restart of kube-proxy or Felix brings them back.
+	NoProxyRules, NoCalicoRules atomic.Bool
+	// Drops means that iptables' chain FORWARD has the policy DROP.
+	Drops atomic.Bool
+}
+
+// isWell reports whether the firewall is as a cluster needs it.
+func (f *Firewall) isWell() bool {
+	return !f.NoProxyRules.Load() && !f.NoCalicoRules.Load() && !f.Drops.Load()
+}
+
+// policies returns what the probe and the survey print of forward chains.
+func (f *Firewall) policies() string {
+	if f.Drops.Load() {
+		return "drops nft ip filter FORWARD\n"
+	}
+	return ""
+}
+
+// lines returns what the probe prints of the firewall.
+func (f *Firewall) lines(s *hosttest.State) string {
+	if !s.Units[manifests.KubeProxyUnit].Active {
+		return f.policies()
+	}
+	shown := func(gone *atomic.Bool) string {
+		if gone.Load() {
+			return "missing\n"
+		}
+		return "nft\n"
+	}
+	return f.policies() + "proxy " + shown(&f.NoProxyRules) + "calico " + shown(&f.NoCalicoRules)
+}
+
+// dropIns returns what the probe and the survey print of the drop-ins that replace ExecStart.
+func dropIns(s *hosttest.State) string {
+	var out strings.Builder
+	for name, f := range s.Files {
+		rest, ok := strings.CutPrefix(name, manifests.UnitDir+"/")
+		if unit, _, isDropIn := strings.Cut(rest, ".d/"); ok && isDropIn && strings.Contains(f.Content, "\nExecStart=") {
+			out.WriteString("drop-in " + unit + " " + name + "\n")
+		}
+	}
+	return out.String()
+}

@@ -1,0 +1,138 @@
+package facts
+
+import (
+	"cmp"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/droverctl/drover/manifests"
+)
+
+// machine is a directory tree, by relative name. A content that begins with "->" makes a link, and "" removes the
+// entry. The programs nft and iptables-legacy print the file answers/PROGRAM-LAST_ARGUMENT.
+type machine map[string]string
+
+const (
+	answering = "#!/bin/sh\nfor a; do :; done\ncat \"${0%/bin/*}/answers/${0##*/}-$a\" 2>/dev/null && exit\n" +
+		"echo 'Error: No such file or directory' >&2; exit 1\n"
+	calicoForward = "\t\tcounter jump cali-FORWARD\n\t\tmeta mark & 0x00010000 == 0x00010000 counter accept\n"
+	dropping      = "\t\ttype filter hook forward priority filter; policy drop;\n"
+	forwardDrops  = "table ip filter {\n\tchain INPUT {\n\t}\n\tchain FORWARD {\n" + dropping + "\t}\n}\n"
+	replacing     = "[Service]\nExecStart=\nExecStart=/bin/sleep 9\n"
+	// As systemd prints them: MainPID comes before Id, and a scope has none.
+	shownUnits = "Id=init.scope\nActiveState=active\n\nMainPID=7\nId=kube-proxy.service\nActiveState=active\n\n" +
+		"MainPID=8\nId=kubelet.service\nActiveState=active\n\nId=init.scope\nActiveState=active"
+)
+
+// startedAt returns /proc/PID/stat of a process that started so many hundredths of a second after the boot.
+func startedAt(ticks string) string {
+	return "7 (a b) S" + strings.Repeat(" 0", 18) + " " + ticks + " 0 0\n"
+}
+
+func wellMachine() machine {
+	return machine{
+		"bin/nft":                    answering,
+		"answers/nft-chains":         "table ip filter {\n\tchain FORWARD {\n\t\ttype filter hook forward priority filter; policy accept;\n\t}\n}\n",
+		"answers/nft-FORWARD":        calicoForward,
+		"answers/nft-nat-prerouting": "\t\tjump services\n", "answers/nft-cali-from-hep-forward": "\n",
+		"opt/drover/kube-proxy/current": "->1", "opt/drover/kube-proxy/1/kube-proxy": "program",
+		"opt/drover/kubelet/current": "->1", "opt/drover/kubelet/1/kubelet": "program",
+		"proc/7/exe": "->../../opt/drover/kube-proxy/1/kube-proxy", "proc/8/exe": "->../../opt/drover/kubelet/1/kubelet",
+		"proc/uptime": "1000.00 5.00\n", "proc/7/stat": startedAt("100"), "proc/9/stat": startedAt("100"),
+		"proc/9/comm": "calico-node\n", "proc/9/cmdline": "calico-node\x00-felix\x00", "proc/9/ns/net": "->../../self/ns/net", "proc/self/ns/net": "net",
+		manifests.KubeProxyConfigPath: "kind: KubeProxyConfiguration\nmode: nftables\n",
+	}
+}
+
+// running returns the lines of the probe's section "running" on the machine, joined by "; ".
+func (m machine) running(t *testing.T) string {
+	t.Helper()
+	root := t.TempDir()
+	for _, program := range []string{"cat", "grep", "readlink", "timeout", "tr"} {
+		found, err := exec.LookPath(program)
+		if err != nil {
+			t.Skip(err)
+		}
+		m["bin/"+program] = "->" + found
+	}
+	for name, content := range m {
+		name = filepath.Join(root, name)
+		err := os.MkdirAll(filepath.Dir(name), 0o755)
+		if target, link := strings.CutPrefix(content, "->"); link {
+			err = cmp.Or(err, os.Symlink(target, name))
+		} else if content != "" {
+			err = cmp.Or(err, os.WriteFile(name, []byte(content), 0o755))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	script := Scope{Units: []string{manifests.KubeProxyUnit}}.running()
+	sh := exec.CommandContext(t.Context(), "sh", "-c", strings.NewReplacer("root=\n", "root="+root+"\n", ":/usr/sbin:/sbin", "").Replace(script)+"; :")
+	sh.Env = []string{"PATH=" + root + "/bin", "units=" + shownUnits}
+	out, err := sh.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return strings.NewReplacer(root, "", "\n", "; ").Replace(strings.TrimSpace(string(out)))
+}
+
+func TestWhatAHostRuns(t *testing.T) {
+	const well, drops = "proxy nft; calico nft", "drops nft ip filter FORWARD; "
+	const kubeadm = "usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf"
+	flushed := func(more machine) machine {
+		maps.Copy(more, machine{"answers/nft-chains": "\n", "answers/nft-FORWARD": "", "answers/nft-nat-prerouting": ""})
+		return more
+	}
+	policy := func(rules, user string) machine {
+		return machine{"answers/nft-chains": forwardDrops, "answers/nft-FORWARD": dropping + calicoForward + rules, "answers/nft-DOCKER-USER": user}
+	}
+	for name, test := range map[string]struct {
+		changes machine
+		want    string
+	}{
+		"well":               {nil, well},
+		"another program":    {machine{"proc/8/exe": "->/bin/sh"}, "program kubelet.service /bin/sh; " + well},
+		"a process has gone": {machine{"proc/8/exe": ""}, well},
+		"a drop-in":          {machine{kubeadm: replacing}, "drop-in kubelet.service /" + kubeadm + "; " + well},
+		"a hidden drop-in":   {machine{kubeadm: replacing, "etc/systemd/system/kubelet.service.d/10-kubeadm.conf": "->/dev/null"}, well},
+		"harmless drop-ins":  {machine{kubeadm: "[Service]\n#ExecStart=\nExecStartPre=/bin/true\n", kubeadm + ".old": replacing}, well},
+
+		"flushed":               {flushed(machine{}), "proxy missing; calico missing"},
+		"emptied chains":        {machine{"answers/nft-FORWARD": "chain FORWARD {}\n", "answers/nft-nat-prerouting": "chain x {}\n"}, "proxy missing; calico missing"},
+		"just started":          {flushed(machine{"proc/7/stat": startedAt("95000"), "proc/9/stat": startedAt("95000")}), ""},
+		"a pod named Felix":     {flushed(machine{"proc/9/ns/net": "other"}), "proxy missing"},
+		"no nft":                {machine{"bin/nft": ""}, ""},
+		"nft fails":             {machine{"bin/nft": "#!/bin/sh\necho 'Error: Operation not permitted' >&2; exit 1\n"}, ""},
+		"legacy, and no tool":   {machine{"answers/nft-FORWARD": "", "proc/net/ip_tables_names": "nat\nfilter\n"}, "proxy nft"},
+		"Calico's own nftables": {machine{"answers/nft-FORWARD": "", "answers/nft-filter-FORWARD": "chain x {}\n"}, "proxy nft"},
+		"legacy, and dropping": {
+			machine{
+				"answers/nft-FORWARD": "", "proc/net/ip_tables_names": "filter\n", "bin/iptables-legacy": answering,
+				"answers/iptables-legacy-FORWARD":               "-P FORWARD DROP\n-A FORWARD -j cali-FORWARD\n-A FORWARD -m mark --mark 0x10000/0x10000 -j ACCEPT\n-A FORWARD -i docker0 -j ACCEPT\n",
+				"answers/iptables-legacy-cali-from-hep-forward": "-N cali-from-hep-forward\n",
+			},
+			"drops iptables-legacy ip filter FORWARD; proxy nft; calico iptables-legacy",
+		},
+
+		"a policy": {policy("", ""), drops + well},
+		"what Docker leaves": {
+			policy("\t\tjump DOCKER-USER\n\t\tct state related,established accept\n\t\tiifname \"docker0\" oifname != \"docker0\" accept\n", "\t\treturn\n"), drops + well,
+		},
+		"a rule for pods":     {policy("\t\tjump DOCKER-USER\n", "\t\tip daddr 10.100.0.0/16 accept\n"), well},
+		"an unreadable chain": {policy("\t\tjump DOCKER-USER\n", ""), well},
+		"only IPv6":           {machine{"answers/nft-chains": strings.Replace(forwardDrops, "ip", "ip6", 1)}, well},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := wellMachine()
+			maps.Copy(m, test.changes)
+			if got := m.running(t); got != test.want {
+				t.Errorf("got  %q\nwant %q", got, test.want)
+			}
+		})
+	}
+}
