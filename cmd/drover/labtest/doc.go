@@ -11,6 +11,7 @@
 //	a new cluster serves pods behind BIG-IPs               TestBootstrap, TestThreeMastersTwoNodes
 //	a second apply changes nothing                         TestApplyAgainChangesNothing
 //	drift is reported, and only drift is repaired          TestDrift
+//	drop-ins, lost rules and drop policies are reported    TestDisturbedWhileActive
 //	a setting restarts only the services that use it       TestMaxPodsRestartsKubeletsOnly
 //	kubelets get serving certificates without a run        TestKubeletsGetServingCertificates
 //	masters renew their certificates without a run         TestMastersRenewTheirCertificates
