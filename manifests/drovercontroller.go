@@ -8,7 +8,7 @@ const (
 	ControllerUnit       = ControllerName + ".service"
 	ControllerUser       = "drover:controller"
 	ControllerKubeconfig = "/etc/kubernetes/drover-controller.conf"
-	ControllerPort       = 10270 // health and metrics, plain HTTP on 127.0.0.1
+	ControllerPort       = 10271 // health and metrics, plain HTTP on 127.0.0.1
 
 	// RenewalLease is the Lease in kube-system by which masters take turns to renew their certificates.
 	RenewalLease = "drover-certificates"

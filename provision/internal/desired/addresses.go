@@ -26,10 +26,10 @@ func (b *builder) addresses() resource.Step {
 			continue
 		}
 		want[h.Name] = h.Address.String()
-		if j := b.joiner(h.Name); j != nil && j.FormerNode != "" {
-			replaced, needs = append(replaced, h.Name), append(needs, removal.FormerNodeID(h.Name))
+		if j := b.joiner(h.Name); j != nil && j.Node.UID != "" {
+			replaced, needs = append(replaced, h.Name), append(needs, removal.FormerGone(*j)...)
 		} else if f, ok := b.Former[h.Name]; ok {
-			replaced, needs = append(replaced, h.Name), append(needs, f.Gone...)
+			replaced, needs = append(replaced, h.Name), append(needs, removal.FormerGone(f)...)
 		}
 	}
 	read := func(ctx context.Context, c *cluster.Client) (map[string]string, error) {
