@@ -122,7 +122,9 @@ func (r *recorder) sent() string {
 	out := lines{}
 	for _, h := range r.fleet.Machines() {
 		for _, op := range h.Machine.Ops() {
-			out.add(r.name(h), sentCommand(op))
+			if command := sentCommand(op); command != "drover-lock renew" { // only a slow run lasts until that
+				out.add(r.name(h), command)
+			}
 		}
 	}
 	for _, b := range r.fleet.BigIPs {

@@ -58,7 +58,7 @@ func TestKubeletsGetServingCertificates(t *testing.T) {
 		}
 	})
 	t.Run("health and metrics", func(t *testing.T) {
-		got := c.ssh(t, master, "curl -fsS http://127.0.0.1:10271/healthz http://127.0.0.1:10270/metrics")
+		got := c.ssh(t, master, "curl -fsS http://127.0.0.1:10271/healthz http://127.0.0.1:10271/metrics")
 		_, rest, _ := strings.Cut(got, "\nprocess_resident_memory_bytes ")
 		var resident float64
 		if _, err := fmt.Sscan(rest, &resident); err != nil || !strings.HasPrefix(got, "ok\n") || !strings.Contains(got, "\ndrover_controller_leader 1\n") {
