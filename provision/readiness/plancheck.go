@@ -5,9 +5,13 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/bgp"
+	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/preflight"
@@ -75,7 +79,11 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 		},
 	}
 	for _, f5 := range k.Cluster.BigIPs {
-		if _, peers := k.State.API.Peers[f5.Name]; !peers && k.State.API.PeersErr == nil && len(k.Scope.Targets) > 0 {
+		_, peers := k.State.API.Peers[f5.Name]
+		// A BIG-IP that has the cluster's peer-group is not new, even if its BGPPeer was deleted.
+		known := k.State.Phase == identity.Existing &&
+			strings.Contains(k.State.Probes[f5.Name].Texts[facts.RunningConfig], "neighbor "+bgp.New(k.Cluster, f5).Group()+" peer-group\n")
+		if !peers && !known && k.State.API.PeersErr == nil && len(k.Scope.Targets) > 0 {
 			in.NewBigIPs = append(in.NewBigIPs, f5.Name)
 		}
 	}

@@ -41,6 +41,9 @@ func (c *cluster) passwordsChange(t *testing.T) {
 	const second = "another-" + bgpSecret
 	c.withPassword(t, second)
 	c.applyLeavesPasswords(t, node)
+	if labkit.Soak() {
+		c.refusedWhileAnotherIsDown(t, node)
+	}
 	c.changePassword(t, second)
 
 	r := c.drover(t, "bgp", "password", "--mesh", "--auto-approve")
@@ -76,6 +79,27 @@ func (c *cluster) applyLeavesPasswords(t *testing.T, node string) {
 	}
 }
 
+// refusedWhileAnotherIsDown: f5-a keeps its password while a host has no session with f5-b.
+func (c *cluster) refusedWhileAnotherIsDown(t *testing.T, node string) {
+	enter := func(line string) {
+		c.enter(t, "f5-b", "enable\nconfigure terminal\nrouter bgp 64513\n "+line+"\nend\nwrite\n")
+	}
+	member := "neighbor " + c.address(node) + " peer-group " + c.Name
+	enter("no " + member)
+	labkit.Await(t, time.Minute, "the node sees that its session is gone", func() error {
+		if r := c.drover(t, "bgp", "status"); r.Code == 0 {
+			return fmt.Errorf("all is up: %s", r)
+		}
+		return nil
+	})
+	before := c.birdPasswords(t, node)
+	r := c.drover(t, "bgp", "password", "f5-a", "--auto-approve")
+	if r.Code != 1 || !strings.Contains(r.Stderr, "f5-b has no session with "+node) || c.birdPasswords(t, node) != before {
+		t.Errorf("want exit 1, the reason, and no change: %s", r)
+	}
+	enter(member)
+}
+
 // changePassword runs the command, and enters the password on f5-b when it asks for that.
 func (c *cluster) changePassword(t *testing.T, password string) {
 	t.Helper()
@@ -93,6 +117,12 @@ func (c *cluster) changePassword(t *testing.T, password string) {
 	})
 	if got := c.Must(t, "router", "f5-a", "show", "ip", "bgp", "neighbors"); strings.Count(got, "BGP state = Established") != len(c.hosts()) {
 		t.Errorf("f5-b was begun before the sessions of f5-a were back:\n%s", got)
+	}
+	// While f5-b has no sessions, the command must wait.
+	select {
+	case <-b.Ended:
+		t.Fatalf("it ended before the password was entered: %s", b.Result())
+	case <-time.After(5 * time.Second):
 	}
 	c.enter(t, "f5-b", fmt.Sprintf("enable\nconfigure terminal\nrouter bgp 64513\n neighbor %s password %s\nend\nwrite\n", c.Name, password))
 	r := b.Result()

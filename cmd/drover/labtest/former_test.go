@@ -59,6 +59,9 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 		"cluster: + object:RoleBinding kube-system/drover:controller",
 		"cluster: + object:Role default/drover:controller",
 		"cluster: + object:RoleBinding default/drover:controller",
+		"cluster: + object:Secret kube-system/drover-bgp-mesh",
+		"cluster: + object:Role kube-system/drover-bgp",
+		"cluster: + object:RoleBinding kube-system/drover-bgp",
 		"kube-master-1: + file:/var/lib/drover/versions.drover",
 	}
 	r := c.drover(t, "check")

@@ -63,6 +63,11 @@ func Compare(ctx context.Context, api *kube.Client, peer *unstructured.Unstructu
 		p.Differs = p.Signed && f5.NoPassword || !p.Signed && f5.Password.IsSet()
 		return p, nil
 	}
+	name, _, _ := unstructured.NestedString(peer.Object, append(PasswordField(), "secretKeyRef", "name")...)
+	key, _, _ := unstructured.NestedString(peer.Object, append(PasswordField(), "secretKeyRef", "key")...)
+	if name != SecretName || key != f5.Name { // not drover's Secret
+		return Peering{Signed: true, Differs: true}, nil
+	}
 	secret, err := api.Get(ctx, kube.Ref{Key: kube.KeyOf(Secret(SecretName, nil)), Version: "v1"})
 	// A missing password is no change: the sessions are down already, and `drover apply` restores it.
 	have := Password(secret, f5.Name)

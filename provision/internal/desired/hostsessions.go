@@ -25,7 +25,7 @@ type hostSessions map[string][]bgp.Session
 // hostsAtOnce is how many hosts are asked for their sessions in parallel.
 const hostsAtOnce = 64
 
-// readSessions asks BIRD on the named hosts.
+// readSessions asks BIRD on the named hosts. With an error, it still returns the sessions of those that answered.
 func readSessions(ctx context.Context, w resource.Env, names []string) (hostSessions, error) {
 	all := hostSessions{}
 	var mu sync.Mutex
@@ -57,10 +57,21 @@ func readSessions(ctx context.Context, w resource.Env, names []string) (hostSess
 
 // onlyWith returns the hosts that have an established session with peer, and none with other.
 func (h hostSessions) onlyWith(peer, other netip.Addr) []string {
-	up := func(name string, with netip.Addr) bool {
-		return slices.ContainsFunc(h[name], func(s bgp.Session) bool { return s.Peer == with && s.Up() })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(h)), func(name string) bool { return !h.up(name, peer) || h.up(name, other) })
+}
+
+// peeredWith returns the hosts that have an established session with peer, or all if none has.
+func (h hostSessions) peeredWith(peer netip.Addr) hostSessions {
+	some := maps.Clone(h)
+	maps.DeleteFunc(some, func(name string, _ []bgp.Session) bool { return !h.up(name, peer) })
+	if len(some) == 0 {
+		return h
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(h)), func(name string) bool { return !up(name, peer) || up(name, other) })
+	return some
+}
+
+func (h hostSessions) up(name string, peer netip.Addr) bool {
+	return slices.ContainsFunc(h[name], func(s bgp.Session) bool { return s.Peer == peer && s.Up() })
 }
 
 // settleTime is how long new sessions must last. When both ends connect at once, one of them closes its connection,

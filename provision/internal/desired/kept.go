@@ -51,8 +51,9 @@ func (k Kept) Backends(c *inventory.Cluster) []manifests.Backend {
 func (k Kept) Peering(c *inventory.Cluster, f5 inventory.BigIP) bgp.Peering {
 	p := bgp.New(c, f5)
 	p.Keep, p.Known = k.Unknown, k.Known // Keep: remove no neighbor, since the member list may be incomplete
-	p.OnlyNew = k.PasswordsUnread
-	if slices.Contains(k.Waiting, f5.Name) {
+	waits := slices.Contains(k.Waiting, f5.Name)
+	p.OnlyNew = k.PasswordsUnread || waits
+	if waits && !slices.Contains(k.Passwords, f5.Name) { // the hosts do not sign yet
 		p.Auth = bgp.Auth{}
 	}
 	for _, m := range k.Members {

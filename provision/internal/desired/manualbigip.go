@@ -79,7 +79,7 @@ func (b *builder) session(h inventory.Host, f5 inventory.BigIP, needs []plan.ID)
 					return errors.New(unanswered(h.Name, f5, b.signed(f5)))
 				},
 			}, throttle(30*time.Second, w.Waiting))
-			if late := (*wait.TimeoutError)(nil); errors.As(err, &late) {
+			if late := (*wait.TimeoutError)(nil); errors.As(err, &late) && f5.Manage == inventory.ManageManual {
 				p := bgp.New(b.Cluster, f5)
 				return fmt.Errorf("%w; %s is configured manually: enter there what `drover bgp render %s` prints, for this host \"neighbor %s peer-group %s\", then apply again",
 					err, f5.Name, f5.Name, h.Address, p.Group())

@@ -24,7 +24,7 @@ import (
 // Passwords makes the steps that change the passwords of BGP sessions that exist.
 type Passwords struct {
 	Inputs
-	// AllowOutage changes a BIG-IP's password even if another BIG-IP lacks sessions.
+	// AllowOutage changes a BIG-IP's password even if another BIG-IP lacks sessions, or a host cannot tell of them.
 	AllowOutage bool
 }
 
@@ -87,13 +87,23 @@ func (p Passwords) OfBigIP(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 				limit = f5.Wait.Duration()
 				w.Waiting("now " + p.ByHand(f5))
 			}
-			err = before.renewed(ctx, w, "the hosts' new sessions with "+f5.Name, limit, func(s bgp.Session) bool { return s.Peer == f5.PeerAddress })
+			err = before.peeredWith(f5.PeerAddress).renewed(ctx, w, "the hosts' new sessions with "+f5.Name, limit, func(s bgp.Session) bool { return s.Peer == f5.PeerAddress })
 			if err != nil && f5.Manage == inventory.ManageManual {
 				return fmt.Errorf("%w\n  fix: %s; then check with `drover bgp status`, and run this command again for further BIG-IPs", err, p.ByHand(f5))
 			}
 			return err
 		},
 	}
+}
+
+// Sessions returns the steps that wait for each host's session with a BIG-IP whose password does not change.
+func (p Passwords) Sessions(f5 inventory.BigIP) []resource.Resource {
+	var steps []resource.Resource
+	b := newBuilder(p.Inputs)
+	for _, h := range p.reachable() {
+		steps = append(steps, b.session(h, f5, nil))
+	}
+	return steps
 }
 
 // ByHand says what the operator must enter on a manually configured BIG-IP. It does not contain the password.
@@ -211,8 +221,14 @@ func (p Passwords) whileOthersServe(ctx context.Context, w resource.Env, f5 inve
 	err = wait.For(ctx, wait.Condition{
 		What: "the other BIG-IPs to have their sessions", Limit: othersLimit, Every: 2 * time.Second,
 		Check: func(ctx context.Context) (err error) {
-			if have, err = readSessions(ctx, w, inventory.Names(p.reachable())); err != nil || p.AllowOutage {
-				return err
+			have, err = readSessions(ctx, w, inventory.Names(p.reachable()))
+			switch {
+			case len(have) == 0:
+				return errors.Join(errors.New("no host tells of its BGP sessions"), err)
+			case p.AllowOutage:
+				return nil
+			case err != nil:
+				return fmt.Errorf("%w; --allow-outage leaves this host out", err)
 			}
 			for _, other := range p.Cluster.BigIPs {
 				if hosts := have.onlyWith(f5.PeerAddress, other.PeerAddress); len(hosts) > 0 {

@@ -38,10 +38,12 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	if in.Observed.Phase != identity.Existing {
 		return nil, errors.New("there is no cluster yet: `drover apply` makes it, with the inventory's passwords")
 	}
-	if err := in.Observed.API.PeersErr; err != nil {
-		return nil, fmt.Errorf("read the cluster's BGP passwords: %w", err)
+	if err := errors.Join(in.Observed.API.PeersErr, in.Observed.API.NodesErr); err != nil {
+		return nil, fmt.Errorf("read the cluster's BGP passwords and nodes: %w", err)
 	}
 	steps := desired.Passwords{Inputs: in.Desired.Inputs, AllowOutage: o.AllowOutage}
+	// The renderer counts every host that is no target as unreachable, and this command has no targets.
+	steps.Unreachable = func(name string) bool { return in.Unreachable[name] != nil || in.Observed.Node(name).Name == "" }
 	p := &operation.Proposal{}
 	var previous []plan.ID
 	for i, name := range o.BigIPs {
@@ -49,7 +51,12 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 		switch {
 		case !listed:
 			return nil, fmt.Errorf("the inventory has no bigip %q", name)
-		case !in.Observed.API.Peers[name].Differs || slices.Contains(o.BigIPs[:i], name):
+		case slices.Contains(o.BigIPs[:i], name):
+			continue
+		case !in.Observed.API.Peers[name].Differs:
+			if _, peers := in.Observed.API.Peers[name]; peers { // an interrupted run may not have seen its sessions come back
+				p.Add(steps.Sessions(f5)...)
+			}
 			continue
 		case f5.Manage == inventory.ManageManual:
 			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is configured manually. When the run asks for it, and not before, %s. The run waits %s for that",

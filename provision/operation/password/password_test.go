@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
@@ -23,8 +24,11 @@ func changed() operation.Input {
 	}
 	state := &observed.State{API: observed.API{Peers: map[string]calico.Peering{"a": {Differs: true}, "b": {Signed: true}, "c": {Signed: true, Differs: true}}}}
 	state.Phase = identity.Existing
+	c.KubeNodes = []inventory.Host{{Name: "n1"}, {Name: "not-joined"}}
+	state.API.Nodes = []kube.NodeState{{Name: "n1"}}
 	in := operation.Input{Cluster: c, Observed: state}
 	in.Desired.Cluster = c
+	in.Desired.Unreachable = func(string) bool { return true } // as for every command without targets
 	return in
 }
 
@@ -38,6 +42,7 @@ func TestEachStepNeedsTheOneBefore(t *testing.T) {
 		needs[item.ID] = item.Needs
 	}
 	want := map[plan.ID][]plan.ID{
+		"n1/bgp:b":                             nil, // its sessions are only waited for
 		"cluster/bgp-password:c":               nil,
 		"cluster/bgp-password:a":               {"cluster/bgp-password:c"},
 		"cluster/bgp-password:drover-bgp-mesh": {"cluster/bgp-password:a"},
