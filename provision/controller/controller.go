@@ -69,8 +69,9 @@ func Run(ctx context.Context, o Options) error {
 	defer events.Shutdown()
 	events.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: api.CoreV1().Events("")})
 	metrics := prometheus.NewRegistry()
+	candidate := &candidate{pause: 3 * leaseDuration}
 	env := loop.Env{
-		API: api, Log: o.Log, Metrics: metrics,
+		Resign: candidate.resign, API: api, Log: o.Log, Metrics: metrics,
 		Events: events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: manifests.ControllerName, Host: o.Host}),
 	}
 	health := newHealth(metrics, o.Version)
@@ -99,9 +100,7 @@ func Run(ctx context.Context, o Options) error {
 	go func() {
 		defer close(ended)
 		defer renewing.Wait()
-		for ctx.Err() == nil {
-			elector.Run(ctx)
-		}
+		candidate.stand(ctx, elector.Run)
 	}()
 	<-ctx.Done()
 	select {

@@ -15,7 +15,15 @@ type Env struct {
 	Events  record.EventRecorder
 	Metrics prometheus.Registerer
 	Log     *slog.Logger
+	// Resign ends this master's term as the leader, and keeps it out of the next election.
+	Resign func()
 }
+
+// UnfitError is a failure of a Chore that another master may not have. The leader resigns after it has reported it.
+type UnfitError struct{ Err error }
+
+func (e UnfitError) Error() string { return e.Err.Error() }
+func (e UnfitError) Unwrap() error { return e.Err }
 
 // Loop is a control loop.
 type Loop interface {

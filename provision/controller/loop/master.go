@@ -2,6 +2,7 @@ package loop
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -63,6 +64,9 @@ func (c *Chore) Run(ctx context.Context) {
 			if m.Host != "" {
 				c.env.Events.Event(m.node(), corev1.EventTypeWarning, c.failure, last)
 			}
+		}
+		if errors.As(err, new(UnfitError)) {
+			c.env.Resign()
 		}
 		select {
 		case <-ctx.Done():

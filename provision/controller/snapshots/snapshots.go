@@ -34,7 +34,11 @@ func New(env loop.Env, s Schedule) loop.Loop {
 			master := local.Service{Host: local.Host(m.Host), Unit: "drover-snapshot.service", Parent: manifests.ControllerUnit, Dir: "/run/" + manifests.ControllerName}
 			timer = snapshot.NewTimer(schedule, master, started)
 		}
-		taken, err := timer.Tick(ctx, time.Now())
+		now := time.Now()
+		taken, err := timer.Tick(ctx, now)
+		if timer.FailedAt(now) { // another master may have a healthy etcd and room on its disk
+			return loop.UnfitError{Err: err}
+		}
 		if taken != nil {
 			m.Report("EtcdSnapshotTaken", "took a snapshot of etcd: "+taken.String())
 		}

@@ -60,7 +60,7 @@ func units() []string {
 }
 
 func masterUnits() []string {
-	return []string{manifests.EtcdUnit, manifests.APIServerUnit, manifests.ControllerManagerUnit, manifests.SchedulerUnit}
+	return []string{manifests.EtcdUnit, manifests.APIServerUnit, manifests.ControllerManagerUnit, manifests.SchedulerUnit, manifests.ControllerUnit}
 }
 
 // HarmfulDropIns returns the drop-ins of the units that drover runs on a host of that role.

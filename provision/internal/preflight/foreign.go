@@ -5,6 +5,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/manifests"
 )
 
 // This file checks for settings of others that keep units or the network from working.
@@ -16,7 +17,8 @@ func unitOverridden(r checkInput) diag.Problems {
 		var all diag.Problems
 		for _, d := range s.facts.Foreign.HarmfulDropIns(c, s.Role) {
 			p := diag.Problem{Measured: d.Path, Wanted: "no drop-in that sets ExecStart", Summary: d.Summary(), Fix: d.Fix()}
-			if s.ours(d.Unit) && (r.Starts == nil || !r.Starts(s.Name, d.Unit)) {
+			// The cluster works without drover's controller.
+			if d.Unit == manifests.ControllerUnit || s.ours(d.Unit) && (r.Starts == nil || !r.Starts(s.Name, d.Unit)) {
 				p.Severity = diag.Warning
 			}
 			all = append(all, p)

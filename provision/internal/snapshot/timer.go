@@ -63,7 +63,7 @@ func NewTimer(s Schedule, master Runner, now time.Time) *Timer {
 }
 
 // Tick takes a snapshot if the newest one on this master is too old, and returns it; otherwise nil. It then delivers
-// the newest one, unless it has already. Call it about once a minute. A step that has failed is tried again after 15
+// the newest one, unless it has already or that is from before its start. Call it about once a minute. A step that has failed is tried again after 15
 // minutes, and its error is returned until then.
 func (t *Timer) Tick(ctx context.Context, now time.Time) (*Taken, error) {
 	name, at, err := t.newest(now)
@@ -81,20 +81,26 @@ func (t *Timer) Tick(ctx context.Context, now time.Time) (*Taken, error) {
 		errs = append(errs, t.take.try(next, now, func() error {
 			s, err := take(ctx, t.master, now, t.layout, ".timer-", strconv.Itoa(t.spare))
 			if err == nil {
-				taken, name = &s, next
+				taken, name, at = &s, next, now
 			}
 			return err
 		}))
 	}
+	if at.Before(t.started) { // none; or it may be stale, or of a cluster that was reset
+		return taken, errors.Join(errs...)
+	}
 	file := path.Join(t.layout.dir, name)
-	if name != "" && t.schedule.Directory != "" {
+	if t.schedule.Directory != "" {
 		errs = append(errs, t.copy.try(name, now, func() error { return t.copyToDirectory(ctx, file) }))
 	}
-	if name != "" && len(t.schedule.Command) > 0 {
+	if len(t.schedule.Command) > 0 {
 		errs = append(errs, t.command.try(name, now, func() error { return t.handToCommand(ctx, file) }))
 	}
 	return taken, errors.Join(errs...)
 }
+
+// FailedAt reports whether the Tick of that time tried to take a snapshot, and failed.
+func (t *Timer) FailedAt(now time.Time) bool { return t.take.err != nil && t.take.failed.Equal(now) }
 
 // try runs step for the snapshot name, unless it has succeeded with it or has failed a short while ago.
 func (a *attempt) try(name string, now time.Time, step func() error) error {
@@ -121,7 +127,7 @@ func (t *Timer) newest(now time.Time) (name string, at time.Time, err error) {
 			return e.Name(), at, nil
 		}
 	}
-	return "", at, nil
+	return "", time.Time{}, nil
 }
 
 func (t *Timer) copyToDirectory(ctx context.Context, file string) error {

@@ -72,4 +72,16 @@ func TestTimer(t *testing.T) {
 	if held := copies.held(t); len(held) != 1+Keep || slices.Contains(held, damaged) {
 		t.Errorf("the copies are %v", held)
 	}
+	if !timer.FailedAt(noon.Add(15*time.Hour)) || timer.FailedAt(noon.Add(15*time.Hour+time.Minute)) {
+		t.Error("want the failure reported for its own tick alone")
+	}
+
+	// A new timer delivers nothing from before its start, also when it cannot take a snapshot.
+	before, _ := os.ReadFile(handed)
+	timer = NewTimer(timer.schedule, local.Host("m1"), noon.Add(20*time.Hour))
+	timer.layout, timer.spare = a, 100
+	tick(20*time.Hour, false, "a snapshot that leaves etcd some")
+	if now, _ := os.ReadFile(handed); string(now) != string(before) {
+		t.Errorf("handed over were %q, and now %q", before, now)
+	}
 }
