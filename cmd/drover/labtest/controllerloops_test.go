@@ -24,7 +24,8 @@ const masterUnits = "etcd kube-apiserver kube-controller-manager kube-scheduler 
 func TestSnapshotsByTheTimer(t *testing.T) {
 	c := shared(t)
 	const kept = "/var/lib/drover/etcd-snapshots"
-	c.ssh(t, loopsMaster, "mkdir -p /srv/backup; install -d -m 700 "+kept+"; touch "+kept+"/etcd-20200101T000000.000Z.db")
+	// File systems of their own: the timer leaves 15 % of a disk free, which the disk of this machine may not have.
+	c.ssh(t, loopsMaster, "set -e; for d in /srv/backup "+kept+"; do mkdir -p $d; mount -t tmpfs -o size=1g,mode=700 tmpfs $d; done; touch "+kept+"/etcd-20200101T000000.000Z.db")
 	was, s := c.shape, c.shape
 	s.Snapshots = `snapshot_directory = "/srv/backup"
 snapshot_command = ["sh", "-c", "cp \"$0\" \"$HOME/handed 100%.db\""]`
@@ -32,7 +33,7 @@ snapshot_command = ["sh", "-c", "cp \"$0\" \"$HOME/handed 100%.db\""]`
 	defer func() {
 		c.set(t, was)
 		c.apply(t)
-		c.ssh(t, loopsMaster, "rm -rf /srv/backup /root/handed*.db "+kept)
+		c.ssh(t, loopsMaster, "umount /srv/backup "+kept+" && rm -rf /srv/backup /root/handed*.db "+kept)
 	}()
 	c.apply(t)
 	c.awaitEvent(t, "EtcdSnapshotTaken")
