@@ -127,6 +127,10 @@ func (cp *controlPlane) Objects() []string {
 	var out []string
 	for k, objects := range cp.api.objects {
 		for name, o := range objects {
+			if data, _ := o["data"].(object); name == "kube-system/drover-bgp-mesh" { // random, so only its length counts
+				o = maps.Clone(o)
+				o["data"] = object{"mesh": len(fmt.Sprint(data["mesh"]))}
+			}
 			line := fmt.Sprintf("%s %s %s %s", cmp.Or(k.group, "core"), k.kind, name, SpecDigest(o))
 			switch spec, _ := o["spec"].(object); k {
 			case nodes:
