@@ -19,7 +19,7 @@ type CheckReport struct {
 	Unreachable map[string]error
 	// Unseen lists the parts of the cluster that could not be observed.
 	Unseen []string
-	// Faults lists settings of others that harm the cluster and that `drover apply` leaves alone, each with its fix.
+	// Faults lists what harms the cluster without being a difference in Plan, each with its fix.
 	Faults []string
 	// Waiting describes the upgrades and BGP passwords that the inventory asks for but `drover apply` leaves.
 	Waiting []string
@@ -39,7 +39,7 @@ func (r CheckReport) InSync() bool {
 // is making changes.
 func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, error) {
 	r := CheckReport{Cluster: c.Name}
-	o.noDetails, o.ReadOnly = true, true
+	o.noDetails, o.ReadOnly, o.Health = true, true, true
 	client := NewClient(c, o)
 	defer client.Close()
 	p, err := client.Plan(ctx, apply.Operation{})

@@ -23,6 +23,8 @@ type Options struct {
 	Cache string
 	// Controller is the binary to install on the masters. Without a Path none is installed, and plans warn of that.
 	Controller Binary
+	// Health also looks for faults that no plan depends on, such as kubelets that give no logs. Check sets it.
+	Health bool
 
 	noDetails bool // omit the details of changes from plans; they can cost a second command per host
 }

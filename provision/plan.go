@@ -104,7 +104,7 @@ func (c *Client) observe(ctx context.Context, o operation.Operation, inspect boo
 	}
 	widens := func(s *observed.State) bool { return !scope.Covers(o.Scope(c.cluster, s)) }
 	state, err := c.source(c.cluster).Collect(ctx, observed.Request{
-		Scope: scope, Resets: resets, Keys: render.bundle, Inspect: inspect, Widens: widens,
+		Scope: scope, Resets: resets, Keys: render.bundle, Inspect: inspect, Health: c.options.Health, Widens: widens,
 		Wanted: func() resource.Set { return render.beforeProbes(ctx) },
 	})
 	if err != nil {
@@ -112,7 +112,7 @@ func (c *Client) observe(ctx context.Context, o operation.Operation, inspect boo
 	}
 	c.last = state
 	found, err := assess.Observation(assess.Request{
-		Cluster: c.cluster, Scope: scope, State: state, Inspect: inspect,
+		Cluster: c.cluster, Scope: scope, State: state, Inspect: inspect, Health: c.options.Health, Now: c.options.Now(),
 		Renderable: func(found assess.Result) error { return render.afterProbes(ctx, found) },
 	})
 	if err == nil && widens(state) {

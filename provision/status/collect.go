@@ -69,7 +69,12 @@ func (o *Observation) Status(ctx context.Context) Status {
 	out.Etcd = o.etcdStatus(ctx)
 	out.BGP = o.BGP(ctx)
 	asked.Wait()
+	requests := map[string]int{}
+	for _, w := range assess.WaitingKubelets(o.State, o.Source.Now()) {
+		requests[w.Node] += w.Requests
+	}
 	for i, h := range out.Hosts {
+		out.Hosts[i].Node.CertificateRequests = requests[h.Name]
 		out.Hosts[i].Network, out.Hosts[i].UnreachedAPIs = network[h.Name], unreached[h.Name]
 	}
 	out.Inventory, out.running = o.differences(ctx), o.runningProblems()

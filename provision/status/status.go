@@ -76,6 +76,8 @@ type NodeStatus struct {
 	Ready    bool   `json:"ready"`
 	Cordoned bool   `json:"cordoned,omitempty"`
 	Why      string `json:"why,omitempty"` // why it is not ready
+	// CertificateRequests counts the requests of its kubelet that were not issued, while it waits for a certificate.
+	CertificateRequests int `json:"certificate_requests,omitempty"`
 }
 
 // Health says whether a service is healthy, and if not, why.

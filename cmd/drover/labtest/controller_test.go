@@ -32,6 +32,14 @@ func TestKubeletsGetServingCertificates(t *testing.T) {
 			return nil
 		})
 	})
+	t.Run("a closed port", func(t *testing.T) {
+		c.tells(t, "check", 0)
+		t.Cleanup(func() { c.ssh(t, node, "nft delete table inet closed 2>/dev/null || :") })
+		c.ssh(t, node, "nft 'add table inet closed; add chain inet closed in { type filter hook input priority 0; }; add rule inet closed in tcp dport 10250 drop'")
+		c.tells(t, "check", 2, node+": kubectl logs and exec fail: the API server on "+master+" gets no answer from the kubelet; fix: open TCP 10250")
+		c.ssh(t, node, "nft delete table inet closed; systemctl restart kubelet")
+		c.tells(t, "check", 0)
+	})
 	t.Run("forged requests", func(t *testing.T) {
 		asNode := []string{"--as=system:node:" + node, "--as-group=system:nodes", "--as-group=system:authenticated"}
 		patch := fmt.Sprintf(`{"data": {%q: %q}}`, node, c.at(master))
@@ -67,6 +75,51 @@ func TestKubeletsGetServingCertificates(t *testing.T) {
 		t.Logf("the controller takes %.0f MB", resident/1e6)
 	})
 	c.inSync(t)
+}
+
+// check names each defect of a kubelet's certificate or of the API server's right, and its fix ends it.
+func TestCheckNamesWhyLogsFail(t *testing.T) {
+	if !labkit.Soak() {
+		t.Skip("it waits for minutes: make soak")
+	}
+	c := shared(t)
+	const master, node, current = "kube-master-1", "kube-node-1", "/var/lib/kubelet/pki/kubelet-server-current.pem"
+	const fails = node + ": kubectl logs and exec fail: "
+	mended := func(t *testing.T) {
+		c.apply(t)
+		labkit.Await(t, time.Minute, "logs and a silent check", func() error {
+			if r := c.drover(t, "check"); r.Code != 0 {
+				return errors.New(r.Stdout)
+			}
+			return c.writesAndLogs(t)
+		})
+	}
+	t.Run("another's certificate", func(t *testing.T) {
+		c.ssh(t, node, "set -e; d=/var/lib/kubelet/pki; cat $d/kubelet-client-current.pem >$d/other.pem; ln -sfn $d/other.pem "+current)
+		c.ssh(t, master, "systemctl stop drover-controller")
+		c.ssh(t, node, "systemctl restart kubelet")
+		labkit.Await(t, 4*time.Minute, "check to name the request", func() error {
+			if r := c.drover(t, "check"); !strings.Contains(r.Stdout, fails) ||
+				!strings.Contains(r.Stdout, node+": the kubelet gets no serving certificate (1 request): pending, as drover's controller runs on no master") {
+				return errors.New(r.Stdout)
+			}
+			return nil
+		})
+		c.tells(t, "status", 2, "1 certificate request not issued")
+		mended(t)
+	})
+	t.Run("no right", func(t *testing.T) {
+		c.kubectl(t, "delete", "clusterrolebinding", "drover:kubelet-api-admin")
+		c.ssh(t, node, "systemctl restart kubelet") // it remembers a permission for five minutes
+		c.tells(t, "check", 2, fails+"the API server lacks the right", "ClusterRoleBinding/drover:kubelet-api-admin")
+		mended(t)
+	})
+	t.Run("another CA", func(t *testing.T) {
+		other := c.ssh(t, master, "cat /etc/kubernetes/pki/front-proxy-ca.crt")
+		c.ssh(t, node, "echo '"+other+"' >/etc/kubernetes/pki/ca.crt")
+		c.tells(t, "check", 2, fails+"the kubelet refuses the client certificate")
+		mended(t)
+	})
 }
 
 // servingRequest returns a CertificateSigningRequest for the serving certificate of a node's kubelet, as JSON.

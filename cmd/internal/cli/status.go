@@ -24,7 +24,7 @@ the rest. It changes nothing. Exit code 0: healthy; 2: there are problems; 69: a
 is unreachable.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			return inspect(c.Context(), a, func(o *status.Observation) (bool, error) {
+			return inspect(c.Context(), a, true, func(o *status.Observation) (bool, error) {
 				s := o.Status(c.Context())
 				return len(s.Problems) == 0, a.view.Status(s, format)
 			})
@@ -36,15 +36,17 @@ is unreachable.`,
 }
 
 // inspect observes the cluster for a read-only command, and calls show, which reports whether all is healthy.
-// Unreachable hosts take precedence in the exit code.
-func inspect(ctx context.Context, a *app, show func(*status.Observation) (healthy bool, err error)) error {
+// Unreachable hosts take precedence in the exit code. health is provision.Options.Health.
+func inspect(ctx context.Context, a *app, health bool, show func(*status.Observation) (healthy bool, err error)) error {
 	cluster, err := a.load()
 	if err != nil {
 		return err
 	}
 	progress := a.probeProgress(cluster, cluster.Hosts())
 	tuneGC(cluster, false)
-	client := provision.NewClient(cluster, a.runOptions(progress))
+	options := a.runOptions(progress)
+	options.Health = health
+	client := provision.NewClient(cluster, options)
 	defer client.Close()
 	o, err := client.Inspect(ctx)
 	progress.Close()

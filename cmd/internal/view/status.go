@@ -228,6 +228,13 @@ func summaries(b *strings.Builder, s status.Status) {
 		rows = append(rows, f5.Name+"\t"+bigIPSummary(f5))
 	}
 	rows = append(rows, "certificates\t"+certificateSummary(s))
+	requests := 0
+	for _, h := range s.Hosts {
+		requests += h.Node.CertificateRequests
+	}
+	if requests > 0 {
+		rows = append(rows, "kubelets\t"+listing.Count(requests, "certificate request")+" not issued")
+	}
 	if len(s.Strangers) > 0 { // Nodes that the inventory does not list
 		rows = append(rows, "strangers\t"+listed(s.Strangers))
 	}

@@ -1,6 +1,8 @@
 package assess
 
 import (
+	"time"
+
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/cluster"
@@ -43,6 +45,9 @@ type Request struct {
 	State   *observed.State
 	// Inspect collects refusals in the result instead of failing, for read-only commands.
 	Inspect bool
+	// Health means that State was collected with observed.Request.Health. Ages are counted up to Now.
+	Health bool
+	Now    time.Time
 	// Renderable is called once the component versions are known. It returns an error if the desired resources
 	// cannot be computed for these versions.
 	Renderable func(Result) error
@@ -74,6 +79,9 @@ func Observation(r Request) (Result, error) {
 	a.warnOfExcluded()
 	a.warnOfPeerings()
 	a.findFaults()
+	if r.Health {
+		a.findHealthFaults(r.Now)
+	}
 	return a.Result, nil
 }
 

@@ -1,6 +1,11 @@
 package facts
 
-import "io/fs"
+import (
+	"io/fs"
+	"strconv"
+	"strings"
+	"time"
+)
 
 // Snapshot is the state of a host at one moment, as reported by a probe: a read-only script that runs over SSH.
 type Snapshot struct {
@@ -36,6 +41,17 @@ type File struct {
 	Stamp  string // size, times and inode; differs if the content may have changed
 	SHA256 string // of regular files up to DigestLimit, and of all files in Scope.Digested
 	Link   string // target of a symbolic link
+}
+
+// Modified returns when the file or link was last written, in whole seconds by its host's clock, or the zero time if
+// that is unknown.
+func (f File) Modified() time.Time {
+	if parts := strings.Split(f.Stamp, "."); len(parts) == 4 {
+		if seconds, err := strconv.ParseInt(parts[1], 10, 64); err == nil {
+			return time.Unix(seconds, 0)
+		}
+	}
+	return time.Time{}
 }
 
 // DigestLimit is the size in bytes up to which files are digested. It is larger than all of

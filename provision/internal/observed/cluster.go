@@ -62,6 +62,9 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	if c.want.Targets != nil || len(c.Cluster.BigIPs) > 0 {
 		asked.Go(func() { c.API.Peers, c.API.PeersErr = peers(ctx, snapshot, c.Cluster) })
 	}
+	if c.want.Health && c.API.Err == nil {
+		asked.Go(func() { c.API.Kubelets = c.askKubelets(ctx, snapshot) })
+	}
 	var members []cluster.Machine
 	members, c.Etcd.Err = access.EtcdMembers(ctx)
 	asked.Wait()

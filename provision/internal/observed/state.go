@@ -64,6 +64,8 @@ type API struct {
 	WorkloadsErr error
 	// Serving is nil if a remaining master has a ready API server. It is checked only if masters are removed.
 	Serving error
+	// Kubelets is read only with Request.Health.
+	Kubelets Kubelets
 }
 
 // Etcd holds the data read from etcd. Status and Members are read only if masters join, or are removed,
