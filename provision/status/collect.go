@@ -238,6 +238,10 @@ func (o *Observation) authorities() []Expiry {
 
 func (o *Observation) etcdStatus(ctx context.Context) EtcdStatus {
 	out := EtcdStatus{Members: []EtcdMember{}}
+	now := o.Source.Now()
+	if s := o.NewestSnapshot(now); s != nil {
+		out.Snapshot = &EtcdSnapshot{s.Host, s.Path, s.Taken, int64(now.Sub(s.Taken).Seconds())}
+	}
 	status, err := o.askEtcd(ctx)
 	if err != nil {
 		out.Text = err.Error()

@@ -92,6 +92,16 @@ type EtcdStatus struct {
 	Quorum  string       `json:"quorum,omitempty"` // a description of the vote count
 	Leader  string       `json:"leader,omitempty"`
 	Members []EtcdMember `json:"members"`
+	// Snapshot is the newest snapshot on the masters that were reached, or nil.
+	Snapshot *EtcdSnapshot `json:"snapshot,omitempty"`
+}
+
+// EtcdSnapshot is a snapshot of etcd that a master keeps.
+type EtcdSnapshot struct {
+	Host       string    `json:"host"`
+	Path       string    `json:"path"`
+	Taken      time.Time `json:"taken"`
+	AgeSeconds int64     `json:"age_seconds"`
 }
 
 // EtcdMember is one member.

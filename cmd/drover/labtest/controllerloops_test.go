@@ -42,6 +42,9 @@ snapshot_command = ["sh", "-c", "cp \"$0\" \"$HOME/handed 100%.db\""]`
 cmp "$new" /srv/backup/`+c.Name+`-*/"${new##*/}"
 cmp "$new" "/root/handed 100%.db"
 [ "$(stat -c %a /srv/backup/*/*)" = 600 ]`)
+	if r := c.drover(t, "status"); !strings.Contains(r.Stdout, " old: "+loopsMaster+":"+kept+"/etcd-") || strings.Contains(r.Stdout, "etcd-2020") {
+		t.Errorf("status does not show the new snapshot: %s", r)
+	}
 }
 
 // A master renews its certificates without drover, and drover then finds nothing to do.

@@ -237,6 +237,7 @@ for i in $(seq 100); do ` + etcdctl + `put drover-test/$i < /tmp/fill >/dev/null
 	back := c.with(t, func(s *shape) { s.EtcdArgs = map[string]string{"quota-backend-bytes": "40000000"} })
 	c.apply(t)
 	c.ssh(t, "kube-master-1", fill)
+	c.tells(t, "check", 2, "etcd raises NOSPACE")
 	c.ssh(t, node, "systemctl stop kube-proxy; echo '# edited' >> /etc/systemd/system/kube-proxy.service")
 	r := c.drover(t, "apply", "--auto-approve")
 	if r.Took > time.Minute {

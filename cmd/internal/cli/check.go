@@ -27,6 +27,8 @@ lines explain. Every code but 0 calls for apply.
 check also reads which program each unit runs, whether the rules of kube-proxy and
 Calico are there, and the policies of forward chains. A drop-in or a policy that harms
 the cluster is named with its fix, and apply leaves it alone: see "drover help drift".
+It also names kubelets that wait for a certificate, a snapshot of etcd that is much too
+old, and why "kubectl logs" fails on two nodes that it draws anew each time.
 
 While a live run with the same inventory holds the fleet's lock, check prints
 "not verified" and that run, and exits with 0. If the run has a different or unknown

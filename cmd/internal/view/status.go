@@ -224,6 +224,7 @@ func summaries(b *strings.Builder, s status.Status) {
 		}
 		rows = append(rows, "etcd\t"+text)
 	}
+	rows = append(rows, "snapshot\t"+snapshotSummary(s.Etcd.Snapshot))
 	for _, f5 := range s.BGP.BigIPs {
 		rows = append(rows, f5.Name+"\t"+bigIPSummary(f5))
 	}
@@ -240,6 +241,18 @@ func summaries(b *strings.Builder, s status.Status) {
 	}
 	rows = append(rows, "inventory\t"+differences(s.Inventory))
 	table(b, rows)
+}
+
+// snapshotSummary says how old the newest snapshot of etcd is, and where. s may be nil.
+func snapshotSummary(s *status.EtcdSnapshot) string {
+	if s == nil {
+		return "none was seen"
+	}
+	age := listing.Count(int(s.AgeSeconds/60), "minute")
+	if s.AgeSeconds >= 2*60*60 {
+		age = listing.Count(int(s.AgeSeconds/60/60), "hour")
+	}
+	return fmt.Sprintf("%s old: %s:%s", age, s.Host, s.Path)
 }
 
 // certificateSummary names the valid host certificate and the CA that expire first.

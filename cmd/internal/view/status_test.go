@@ -35,6 +35,9 @@ func well(masters, nodes int) status.Status {
 			Health: status.Health{OK: true, Text: "healthy"},
 			Quorum: fmt.Sprintf("%[1]d of %[1]d members answer; quorum is %d", masters, masters/2+1), Leader: "kube-master-2",
 			Members: []status.EtcdMember{},
+			Snapshot: &status.EtcdSnapshot{
+				Host: "kube-master-2", Path: "/var/lib/drover/etcd-snapshots/etcd-20261123T000000.000Z.db", Taken: ends.AddDate(-1, 0, 0), AgeSeconds: 3 * 60 * 60,
+			},
 		},
 		Inventory: status.Differences{Things: 328, Pending: []status.Pending{}},
 		BGP: status.BGPStatus{SchemaVersion: 1, Cluster: "prod1", Mesh: []status.MeshStatus{}, Others: []status.OtherSession{}, BigIPs: []status.BigIPStatus{
@@ -73,6 +76,7 @@ func well(masters, nodes int) status.Status {
 // hurt is the same with one of each kind of trouble.
 func hurt(s status.Status) status.Status {
 	last, other := len(s.Hosts)-1, len(s.Hosts)-2
+	s.Hosts[0].Node.CertificateRequests = 2
 	name := s.Hosts[last].Name
 	s.Hosts[last].Components[2].State = "failed"
 	s.Hosts[last].Node = status.NodeStatus{Why: "is not Ready: Kubelet stopped posting node status.", Cordoned: true}

@@ -31,19 +31,6 @@ const (
 
 const kubeletServerCert = manifests.KubeletPKIDir + "/kubelet-server-current.pem"
 
-// findHealthFaults adds the faults that only `drover check` and `drover status` look for.
-func (a *assessor) findHealthFaults(now time.Time) {
-	if a.State.Phase != identity.Existing {
-		return
-	}
-	if err := a.State.API.Kubelets.Err; err != nil {
-		a.warnUnobserved(fmt.Sprintf("the kubelets' certificate requests could not be read: %v", err))
-	}
-	waiting := WaitingKubelets(a.State, now)
-	faults := slices.Concat(requestFaults(a.Result, waiting, now), logsFaults(a.State, waiting, now))
-	a.Faults, a.Warnings = append(a.Faults, faults...), append(a.Warnings, faults...)
-}
-
 // WaitingKubelets returns the kubelets that still wait for a certificate, for however short a time. It leaves out
 // those whose Node is gone, and those that have got a certificate since, as from `drover apply`.
 func WaitingKubelets(s *observed.State, now time.Time) []kube.Waiting {

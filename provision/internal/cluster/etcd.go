@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -52,6 +53,18 @@ func (a *Client) EtcdHealthyOn(ctx context.Context, master string) error {
 // the CA and drover's client certificate. A member that has run out of space still answers reads, so it counts as
 // healthy: writes fail with their own error.
 func (m Master) etcdHealth(ctx context.Context, keys *trust.Bundle, now time.Time) error {
+	return m.askEtcdHealth(ctx, keys, now, "exclude=NOSPACE")
+}
+
+// EtcdFull reports whether the master's etcd member says that the alarm NOSPACE is raised, by whichever member. It
+// needs no quorum. It is false if the member does not answer.
+func (m Master) EtcdFull(ctx context.Context, keys *trust.Bundle, now time.Time) bool {
+	err := m.askEtcdHealth(ctx, keys, now, "serializable=true")
+	return err != nil && strings.HasSuffix(err.Error(), "ALARM NOSPACE")
+}
+
+// askEtcdHealth requests /health with a query, and returns the reason if the member is not healthy.
+func (m Master) askEtcdHealth(ctx context.Context, keys *trust.Bundle, now time.Time, query string) error {
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()
 	ca := keys.Authority(pki.EtcdCA)
@@ -70,7 +83,7 @@ func (m Master) etcdHealth(ctx context.Context, keys *trust.Bundle, now time.Tim
 		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots, Certificates: []tls.Certificate{pair}},
 	}
 	defer transport.CloseIdleConnections()
-	url := "https://" + netip.AddrPortFrom(m.Address, etcdPort).String() + "/health?exclude=NOSPACE"
+	url := "https://" + netip.AddrPortFrom(m.Address, etcdPort).String() + "/health?" + query
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err

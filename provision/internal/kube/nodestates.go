@@ -25,6 +25,7 @@ type NodeState struct {
 	CordonedToRemove bool       // drover cordoned it in order to remove it
 	ExcludedToRemove bool       // drover excluded it in order to remove it
 	Excluded         bool       // it has the label exclude-from-external-load-balancers, from any client
+	ExcludedByOthers bool       // that label is "true", as Calico requires, and not drover's own exclusion
 	Kubelet          string     // version of its kubelet
 	Address          netip.Addr // its InternalIP; invalid until its kubelet has reported
 	Master           bool       // it has the control-plane label
@@ -81,6 +82,7 @@ func nodeStateOf(n *corev1.Node) NodeState {
 		CordonedToRemove: n.Spec.Unschedulable && n.Annotations[removingAnnotation] != "",
 		ExcludedToRemove: n.Annotations[excludedAnnotation] != "" && (n.Annotations[unverifiedAnnotation] == "" || n.Spec.Unschedulable),
 		Excluded:         n.Labels[corev1.LabelNodeExcludeBalancers] != "", // any value counts, as in Kubernetes
+		ExcludedByOthers: n.Labels[corev1.LabelNodeExcludeBalancers] == "true" && n.Annotations[excludedAnnotation] == "",
 		Kubelet:          n.Status.NodeInfo.KubeletVersion,
 		Address:          internalIP(n),
 		Master:           master,

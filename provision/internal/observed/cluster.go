@@ -65,6 +65,9 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	if c.want.Health && c.API.Err == nil {
 		asked.Go(func() { c.API.Kubelets = c.askKubelets(ctx, snapshot) })
 	}
+	if c.want.Health && len(access.Masters) > 0 {
+		asked.Go(func() { c.Etcd.Full = access.Masters[0].EtcdFull(ctx, access.Bundle, c.Now()) })
+	}
 	var members []cluster.Machine
 	members, c.Etcd.Err = access.EtcdMembers(ctx)
 	asked.Wait()

@@ -43,7 +43,8 @@ type Request struct {
 	// Inspect tolerates hosts whose membership file names another cluster or host: they are left out when the cluster
 	// is identified.
 	Inspect bool
-	// Health also reads what only `drover check` and `drover status` report: API.Kubelets.
+	// Health also reads what only `drover check` and `drover status` report: API.Kubelets, Etcd.Full, and
+	// the snapshots of etcd in the probes of masters.
 	Health bool
 	// Widens reports whether, given this state, the caller will call Collect again with more hosts. The pods are then
 	// not listed in this call. It may be nil.

@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/kube"
 )
 
@@ -52,8 +53,8 @@ func (c *collector) askKubelets(ctx context.Context, access *cluster.Client) (ou
 	}
 	trying, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for _, m := range c.draw(c.Cluster.KubeMasters, manifests.APIServerUnit, 1) {
-		for _, h := range c.draw(c.Cluster.Hosts(), manifests.KubeletUnit, drawnNodes) {
+	for _, m := range draw(c.Probes, c.Cluster.KubeMasters, manifests.APIServerUnit, 1) {
+		for _, h := range draw(c.Probes, c.Cluster.Hosts(), manifests.KubeletUnit, drawnNodes) {
 			out.Logs = append(out.Logs, Logs{Master: m.Name, Node: h})
 		}
 	}
@@ -73,10 +74,10 @@ func (c *collector) askKubelets(ctx context.Context, access *cluster.Client) (ou
 }
 
 // draw returns at most n random hosts on which a unit is active, in the order of hosts.
-func (c *collector) draw(hosts []inventory.Host, unit string, n int) (drawn []inventory.Host) {
+func draw(probes map[string]facts.Snapshot, hosts []inventory.Host, unit string, n int) (drawn []inventory.Host) {
 	var places []int
 	for _, i := range rand.Perm(len(hosts)) { //nolint:gosec // a sample, not a secret
-		if len(places) < n && c.Probes[hosts[i].Name].Units[unit].Active == "active" {
+		if len(places) < n && probes[hosts[i].Name].Units[unit].Active == "active" {
 			places = append(places, i)
 		}
 	}

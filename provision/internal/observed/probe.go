@@ -12,6 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/puppet"
 	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/snapshot"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/internal/versions"
 )
@@ -50,7 +51,11 @@ func (c *collector) probeAll(ctx context.Context) {
 	// c.Probes, or the error in c.Unreachable.
 	probe := func(hosts []inventory.Host, known func(name string) <-chan struct{}, one prober) {
 		unreachable := c.Fleet.ConnectAll(ctx, hosts, known, func(ctx context.Context, h fleet.Reader) error {
-			snap, err := one(ctx, h.Name(), scopeOf(byHost()[h.Name()], always))
+			base := always
+			if c.want.Health && isMaster(c.Cluster, h.Name()) {
+				base = always.And(snapshot.Scope())
+			}
+			snap, err := one(ctx, h.Name(), scopeOf(byHost()[h.Name()], base))
 			if err != nil {
 				return err
 			}
@@ -93,8 +98,11 @@ func scopeOf(resources []resource.Resource, base facts.Scope) facts.Scope {
 // isDoneWith reports whether a host's SSH connection can be closed after the probe, to save memory. That applies to
 // worker nodes of a large cluster that have already joined. The connection is reopened on demand.
 func (c *collector) isDoneWith(snap facts.Snapshot) bool {
-	master := slices.ContainsFunc(c.Cluster.KubeMasters, func(m inventory.Host) bool { return m.Name == snap.Host })
-	return len(c.want.Hosts) > largeFleet && identity.HasNote(snap) && !master
+	return len(c.want.Hosts) > largeFleet && identity.HasNote(snap) && !isMaster(c.Cluster, snap.Host)
+}
+
+func isMaster(c *inventory.Cluster, name string) bool {
+	return slices.ContainsFunc(c.KubeMasters, func(m inventory.Host) bool { return m.Name == name })
 }
 
 // probe is like Probe, but reuses generated scripts across hosts.

@@ -76,6 +76,8 @@ type Etcd struct {
 	Members []etcd.Member // confirmed by a quorum
 	// Disputed says why Members is unknown: no quorum confirmed the list, or it was not requested.
 	Disputed error
+	// Full means that etcd raises NOSPACE. It is read only with Request.Health.
+	Full bool
 }
 
 // Runs is the history of drover runs stored on the masters. It is read if a machine joins, or if a machine
