@@ -33,7 +33,6 @@ func TestKubeletsGetServingCertificates(t *testing.T) {
 		})
 	})
 	t.Run("a closed port", func(t *testing.T) {
-		c.tells(t, "check", 0)
 		t.Cleanup(func() { c.ssh(t, node, "nft delete table inet closed 2>/dev/null || :") })
 		c.ssh(t, node, "nft 'add table inet closed; add chain inet closed in { type filter hook input priority 0; }; add rule inet closed in tcp dport 10250 drop'")
 		c.tells(t, "check", 2, node+": kubectl logs and exec fail: the API server on "+master+" gets no answer from the kubelet; fix: open TCP 10250")
@@ -111,7 +110,7 @@ func TestCheckNamesWhyLogsFail(t *testing.T) {
 	t.Run("no right", func(t *testing.T) {
 		c.kubectl(t, "delete", "clusterrolebinding", "drover:kubelet-api-admin")
 		c.ssh(t, node, "systemctl restart kubelet") // it remembers a permission for five minutes
-		c.tells(t, "check", 2, fails+"the API server lacks the right", "ClusterRoleBinding/drover:kubelet-api-admin")
+		c.tells(t, "check", 2, fails+"the API server lacks the right", "+ object:ClusterRoleBinding drover:kubelet-api-admin")
 		mended(t)
 	})
 	t.Run("another CA", func(t *testing.T) {

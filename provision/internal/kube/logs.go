@@ -58,7 +58,11 @@ func lastingFailure(ctx context.Context, pause time.Duration, try func(context.C
 	var first LogsFailure
 	var before, last Heartbeat
 	for {
-		one, cancel := context.WithTimeout(ctx, logsLimit)
+		limit := logsLimit
+		if last != before { // this attempt decides, so a busy node gets more time
+			limit *= 2
+		}
+		one, cancel := context.WithTimeout(ctx, limit)
 		failure := logsFailure(try(one))
 		cancel()
 		if failure == "" || ctx.Err() != nil {
