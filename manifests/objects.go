@@ -29,10 +29,12 @@ func (c CoreDNS) Objects() ([]Object, error) {
 	return objects("coredns.yaml", c)
 }
 
-// RBAC returns the objects that grant roles to the user groups that drover defines: GroupAdmins and
-// GroupKubeletAPIAdmins.
+// ProxyBinding is the ClusterRoleBinding that lets kube-proxy work with the client certificate of its host's kubelet.
+const ProxyBinding = "drover:node-proxier"
+
+// RBAC returns the objects that grant roles to GroupAdmins, GroupKubeletAPIAdmins and the nodes.
 func RBAC() ([]Object, error) {
-	return objects("rbac.yaml", struct{ Admins, KubeletAPIAdmins string }{GroupAdmins, GroupKubeletAPIAdmins})
+	return objects("rbac.yaml", struct{ Admins, KubeletAPIAdmins, Proxy string }{GroupAdmins, GroupKubeletAPIAdmins, ProxyBinding})
 }
 
 // Namespaces returns the Pod Security labels for existing namespaces. kube-system allows privileged pods,

@@ -13,12 +13,13 @@ func authorities(h inventory.Host) []pki.CA {
 	return slices.DeleteFunc(pki.CAs(), func(ca pki.CA) bool { return h.Role != inventory.RoleMaster && ca.Name != pki.ClusterCA })
 }
 
-// leaves returns the certificates that drover makes for a host. They lack the cluster's names and addresses.
+// leaves returns the certificates that drover makes for a master; a node has only its kubelet's. They
+// lack the cluster's names and addresses.
 func leaves(h inventory.Host) []pki.Certificate {
 	if h.Role == inventory.RoleMaster {
 		return pki.MasterCertificates(pki.Cluster{}, pki.Host{Name: h.Name})
 	}
-	return pki.NodeCertificates()
+	return nil
 }
 
 // kubeletCertificate is a certificate that a kubelet renews.
@@ -62,8 +63,7 @@ func usedBy(name string) string {
 		"controller-manager":       "kube-controller-manager",
 		"scheduler":                "kube-scheduler",
 		manifests.ControllerName:   "drover's controller",
-		"kube-proxy":               "kube-proxy",
-		"kubelet-client":           "kubelet, to the API",
+		"kubelet-client":           "kubelet and kube-proxy",
 		"kubelet-server":           "kubelet, to serve",
 	}[name]
 }

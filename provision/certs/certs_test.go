@@ -74,7 +74,7 @@ func TestWhatRenewsACertificate(t *testing.T) {
 		want    string // pairs of HOST/NAME and its renewer
 		problem string
 	}{
-		"all is well": {want: "m1/ca nothing m1/apiserver controller m1/etcd/peer controller m1/kube-proxy controller n1/kube-proxy apply n1/kubelet-server kubelet"},
+		"all is well": {want: "m1/ca nothing m1/apiserver controller m1/etcd/peer controller n1/kubelet-client kubelet n1/kubelet-server kubelet"},
 		"no controller": {
 			change: func(_ *inventory.Cluster, m, _ found) { delete(m.running, manifests.ControllerUnit) },
 			want:   "m1/apiserver apply n1/kubelet-server nothing n1/kubelet-client kubelet", problem: "m1, n1: kubelet-server is not renewed",
@@ -85,9 +85,9 @@ func TestWhatRenewsACertificate(t *testing.T) {
 		},
 		"a foreign one": {
 			change: func(_ *inventory.Cluster, m, n found) {
-				m.files[pki.Dir+"/kube-proxy.crt"] = n.files[pki.Dir+"/kube-proxy.crt"]
+				m.files[pki.Dir+"/scheduler.crt"] = n.files[kubeletServerPath]
 			},
-			want: "m1/kube-proxy apply", problem: "m1: drover did not make kube-proxy",
+			want: "m1/scheduler apply", problem: "m1: drover did not make scheduler",
 		},
 		"no rotation": {
 			change: func(c *inventory.Cluster, _, _ found) {
@@ -95,7 +95,7 @@ func TestWhatRenewsACertificate(t *testing.T) {
 			},
 			want: "n1/kubelet-client nothing m1/kubelet-client kubelet", problem: "rotateCertificates off",
 		},
-		"late":    {age: 340 * day, want: "n1/kube-proxy apply", problem: "m1, n1: kube-proxy ends within 30 days"},
+		"late":    {age: 340 * day, want: "m1/scheduler controller", problem: "m1: scheduler ends within 30 days"},
 		"expired": {age: 366 * day, want: "m1/apiserver controller n1/kubelet-client nothing", problem: "kubelet-client has expired"},
 	} {
 		cluster := &inventory.Cluster{

@@ -125,8 +125,8 @@ func (j *judgement) authorities(h inventory.Host, f found) {
 }
 
 func (j *judgement) leaves(h inventory.Host, f found) {
-	master, cas := h.Role == inventory.RoleMaster, authorities(h)
-	if master && !f.running[manifests.ControllerUnit] {
+	cas := authorities(h)
+	if h.Role == inventory.RoleMaster && !f.running[manifests.ControllerUnit] {
 		j.trouble(h, "%s does not run, so certificates are not renewed there: run `drover apply`", manifests.ControllerUnit)
 	}
 	for _, c := range leaves(h) {
@@ -142,9 +142,9 @@ func (j *judgement) leaves(h inventory.Host, f found) {
 			j.trouble(h, "drover did not make %s: %v; `drover apply` replaces it", c.Name, foreign)
 		case !cert.NotAfter.Before(issuer.NotAfter): // it ends with its CA
 			by = ByNothing
-		case master && !f.keys[ca.Key.Path]:
+		case !f.keys[ca.Key.Path]:
 			j.trouble(h, "%s is absent, so certificates are not renewed there: run `drover apply`", ca.Key.Path)
-		case master && cert.plain && f.running[manifests.ControllerUnit]:
+		case cert.plain && f.running[manifests.ControllerUnit]:
 			by = ByController
 		}
 		j.add(h, c.Name, c.Cert.Path, cert, by)

@@ -121,8 +121,6 @@ func (c *cluster) renewsUnseen(t *testing.T, then func()) {
 				want = "nothing"
 			case strings.HasPrefix(cert.Name, "kubelet-"):
 				want = "kubelet"
-			case cert.Host != loopsMaster:
-				want = "apply"
 			}
 			if cert.DaysLeft < 360 || cert.RenewedBy != want {
 				return fmt.Errorf("%+v, want it new and renewed by %s", cert, want)
@@ -185,7 +183,7 @@ func (c *cluster) endCertificates(t *testing.T, end time.Time) {
 		text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 		script += fmt.Sprintf("cp -p %[1]s %[1]s.new; printf %%s %[2]s >%[1]s.new; mv %[1]s.new %[1]s\n", listed.Path, quote(string(text)))
 	}
-	if n := strings.Count(script, "; mv "); n < 11 {
+	if n := strings.Count(script, "; mv "); n < 10 {
 		t.Fatalf("the controller renews only %d certificates", n)
 	}
 	c.ssh(t, loopsMaster, script)

@@ -129,14 +129,14 @@ func drifts() map[string]drift {
 			},
 		},
 		"a deleted certificate": {
-			disturb: on("kube-node-1", "rm /etc/kubernetes/pki/kube-proxy.crt"),
+			disturb: on("kube-master-1", "rm /etc/kubernetes/pki/scheduler.crt"),
 			plan: map[string]string{
-				"kube-node-1/certificate:kube-proxy":  "create",
-				"kube-node-1/unit:kube-proxy.service": "restart", // it reads the certificate
+				"kube-master-1/certificate:scheduler":       "create",
+				"kube-master-1/unit:kube-scheduler.service": "restart", // it reads the certificate
 			},
 			repair: touched{
-				files: []string{"kube-node-1 /etc/kubernetes/pki/kube-proxy.crt", "kube-node-1 /etc/kubernetes/pki/kube-proxy.key"},
-				units: []string{"kube-node-1 kube-proxy.service"},
+				files: []string{"kube-master-1 /etc/kubernetes/pki/scheduler.crt", "kube-master-1 /etc/kubernetes/pki/scheduler.key"},
+				units: []string{"kube-master-1 kube-scheduler.service"},
 			},
 		},
 		"a stopped kubelet": {

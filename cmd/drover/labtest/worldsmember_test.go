@@ -77,7 +77,8 @@ func memberWorlds() map[string]world {
 					c.root(t, h, "echo ops:"+cachedPassword+" | chpasswd; printf 'Defaults:ops timestamp_type=global\\nops ALL=(ALL) ALL\\n' > /etc/sudoers.d/ops; "+
 						"su ops -c 'echo "+cachedPassword+" | sudo -S -v' && su ops -c 'sudo -n true'")
 				}
-				c.root(t, node, "rm /etc/kubernetes/pki/kube-proxy.*")
+				c.root(t, master, "rm /etc/kubernetes/pki/scheduler.*")
+				c.root(t, node, "rm /etc/kubernetes/kube-proxy.conf")
 			},
 			inventory: func(t *testing.T, _ *cluster, s *shape) {
 				s.SudoPassword = filepath.Join(t.TempDir(), "sudo")

@@ -110,7 +110,7 @@ func (b *builder) add(r resource.Resource) plan.Item {
 	case resource.Artifact:
 		b.versions[r.Component] = r.Version
 		b.own = append(b.own, item)
-	case resource.File, resource.Dir, resource.Shared, resource.Certificate, resource.Packages, resource.Sysctls, resource.Unit:
+	case resource.File, resource.NoFile, resource.Dir, resource.Shared, resource.Certificate, resource.Packages, resource.Sysctls, resource.Unit:
 		b.own = append(b.own, item)
 	}
 	b.out, b.items = append(b.out, r), append(b.items, item)
@@ -290,18 +290,22 @@ func (b *builder) certificates(h inventory.Host, certs []pki.Certificate, needs 
 // kubeconfig adds a kubeconfig that refers to the client certificate by path. It contains no
 // secret, and the certificate can be renewed without changing it.
 func (b *builder) kubeconfig(h inventory.Host, path, user, cert string) (plan.Item, error) {
-	config := pki.Kubeconfig{
-		Cluster: b.Cluster.Name, Server: "https://" + b.endpoint(), User: user,
-		CAFile: pki.CAs()[0].Cert.Path, CertFile: pki.Dir + "/" + cert + ".crt", KeyFile: pki.Dir + "/" + cert + ".key",
-	}
-	file, err := b.Rendered.one(config, func() (manifests.File, error) {
-		content, err := config.File()
-		return manifests.File{Path: path, Mode: 0o600, Content: content}, err
-	})
+	file, err := b.renderKubeconfig(path, user, pki.Dir+"/"+cert+".crt", pki.Dir+"/"+cert+".key")
 	if err != nil {
 		return plan.Item{}, err
 	}
 	return b.file(h, file), nil
+}
+
+func (b *builder) renderKubeconfig(path, user, certPath, keyPath string) (rendering, error) {
+	config := pki.Kubeconfig{
+		Cluster: b.Cluster.Name, Server: "https://" + b.endpoint(), User: user,
+		CAFile: pki.CAs()[0].Cert.Path, CertFile: certPath, KeyFile: keyPath,
+	}
+	return b.Rendered.one(config, func() (manifests.File, error) {
+		content, err := config.File()
+		return manifests.File{Path: path, Mode: 0o600, Content: content}, err
+	})
 }
 
 // endpoint returns the address at which hosts reach the API.

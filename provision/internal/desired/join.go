@@ -173,7 +173,7 @@ const (
 func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, joining func() bool) {
 	given := false
 	return resource.Step{
-		ID: plan.NewID(h.Name, "kubelet", "join"), Needs: needs,
+		ID: joinID(h), Needs: needs,
 		Reads: facts.Scope{Paths: []string{kubeletClientCert, kubeletServerCert, manifests.KubeletKubeconfig}},
 		Want:  plan.State{"kubelet": "can join"},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
@@ -206,6 +206,8 @@ func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, j
 		},
 	}, func() bool { return given }
 }
+
+func joinID(h inventory.Host) plan.ID { return plan.NewID(h.Name, "kubelet", "join") }
 
 // joinScript links the credentials to the names that the kubelet reads. The client certificate
 // comes last, because it marks the host as joined. A running kubelet is restarted to read them. A

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
@@ -151,6 +153,8 @@ func (b *builder) reserved(h inventory.Host) (map[string]string, error) {
 	return k.KubeReserved, nil
 }
 
+// kubeProxy adds kube-proxy. It logs in with the kubelet's client certificate, which the kubelet renews. The join step
+// writes the first one, so kube-proxy does not wait for the kubelet.
 func (b *builder) kubeProxy(h inventory.Host, needs []plan.ID) error {
 	proxy := manifests.KubeProxy{
 		Service: b.service(b.Cluster.KubeProxy.ExtraArgs), PodCIDR: b.Cluster.PodCIDR, Config: manifests.Object(b.Cluster.KubeProxy.Config),
@@ -165,16 +169,33 @@ func (b *builder) kubeProxy(h inventory.Host, needs []plan.ID) error {
 		return err
 	}
 	files := []rendering{withDigests(unit), settings}
-	config, err := b.kubeconfig(h, manifests.KubeProxyKubeconfig, "system:kube-proxy", "kube-proxy")
+	config, err := b.renderKubeconfig(manifests.KubeProxyKubeconfig, "kube-proxy", kubeletClientCert, kubeletClientCert)
 	if err != nil {
 		return err
 	}
-	inputs := slices.Concat(b.files(h, files), b.releases(h, b.nodeReleases, "kube-proxy"),
-		b.certificates(h, pki.NodeCertificates(), nil, "kube-proxy"), []plan.Item{config})
-	b.add(resource.Unit{Host: h.Name, Name: manifests.KubeProxyUnit, Inputs: inputs, Serial: "kube-proxy", RampUp: true, MinUptime: minUptime,
-		Needs: append(slices.Clone(needs), resource.GateID(gateAPI)),
+	// A kube-proxy that is installed can restart at any time, so it keeps its kubeconfig until the new one has its rights.
+	var allowed []plan.ID
+	if b.Installed != nil {
+		if version, _ := b.Installed(h.Name, "kube-proxy"); version != "" {
+			allowed = []plan.ID{proxyBindingID()}
+		}
+	}
+	inputs := slices.Concat(b.files(h, files), b.releases(h, b.nodeReleases, "kube-proxy"), []plan.Item{b.file(h, config, allowed...)})
+	started := b.add(resource.Unit{Host: h.Name, Name: manifests.KubeProxyUnit, Inputs: inputs, Serial: "kube-proxy", RampUp: true, MinUptime: minUptime,
+		Needs: append(slices.Clone(needs), resource.GateID(gateAPI), proxyBindingID(), joinID(h)),
 		Ports: []uint16{manifests.ProxyMetricsPort, manifests.ProxyHealthPort}})
+	for _, f := range pki.FormerFiles() {
+		b.add(resource.NoFile{Host: h.Name, Path: f.Path, Needs: []plan.ID{started.ID}})
+	}
 	return nil
+}
+
+// proxyBindingID returns the ID of the ClusterRoleBinding that gives kubelets' certificates the rights of kube-proxy.
+func proxyBindingID() plan.ID {
+	binding := &unstructured.Unstructured{}
+	binding.SetGroupVersionKind(rbacv1.SchemeGroupVersion.WithKind("ClusterRoleBinding"))
+	binding.SetName(manifests.ProxyBinding)
+	return resource.ObjectID(binding)
 }
 
 func kubeletID(h inventory.Host) plan.ID { return resource.UnitID(h.Name, manifests.KubeletUnit) }

@@ -34,7 +34,7 @@ var purposes = map[string]string{
 	manifests.ControllerManagerKubeconfig:             "how kube-controller-manager reaches the API server",
 	manifests.SchedulerKubeconfig:                     "how kube-scheduler reaches the API server",
 	manifests.ControllerKubeconfig:                    "how drover's controller reaches the API server",
-	manifests.KubeProxyKubeconfig:                     "how kube-proxy reaches the API server",
+	manifests.KubeProxyKubeconfig:                     "how kube-proxy reaches the API server, with the kubelet's certificate",
 	manifests.KubeletConfigPath:                       "settings of the kubelet",
 	manifests.KubeProxyConfigPath:                     "settings of kube-proxy",
 	manifests.HAProxyConfigPath:                       "the host's load balancer for the API servers; only without `endpoint` in the inventory",

@@ -93,7 +93,7 @@ type Host struct {
 
 // MasterCertificates returns the certificates of a master.
 func MasterCertificates(c Cluster, h Host) []Certificate {
-	return append([]Certificate{
+	return []Certificate{
 		// etcd's peers and its gateway also use these server certificates as clients.
 		leaf("etcd/server", EtcdCA, etcdLeaf(h)),
 		leaf("etcd/peer", EtcdCA, etcdLeaf(h)),
@@ -105,23 +105,20 @@ func MasterCertificates(c Cluster, h Host) []Certificate {
 		leaf("controller-manager", ClusterCA, client("system:kube-controller-manager")),
 		leaf("scheduler", ClusterCA, client("system:kube-scheduler")),
 		leaf(manifests.ControllerName, ClusterCA, client(manifests.ControllerUser)),
-	}, NodeCertificates()...)
+	}
 }
 
-// NodeCertificates returns the certificates of every host. kube-proxy has the same identity on all
-// hosts, which Kubernetes binds to system:node-proxier, but a separate key on each. The kubelet's
-// certificates are KubeletClientLeaf and KubeletServerLeaf; the kubelet renews them.
-func NodeCertificates() []Certificate {
-	return []Certificate{leaf("kube-proxy", ClusterCA, client("system:kube-proxy"))}
-}
+// FormerFiles returns the files of kube-proxy's own certificate, which earlier versions of drover put on every host.
+// Nothing could renew it on a node, so kube-proxy uses the kubelet's client certificate instead.
+func FormerFiles() []File { return []File{keyFile("kube-proxy"), certFile("kube-proxy")} }
 
 const (
 	nodeUser  = "system:node:" // followed by the name of the node
 	nodeGroup = "system:nodes"
 )
 
-// KubeletClientLeaf returns the client certificate with which a kubelet authenticates to API
-// servers.
+// KubeletClientLeaf returns the client certificate with which a kubelet and kube-proxy authenticate to API
+// servers. The kubelet renews it.
 func KubeletClientLeaf(h Host) Leaf { return client(nodeUser+h.Name, nodeGroup) }
 
 // KubeletServerLeaf returns the serving certificate of a kubelet. It has all names that the kubelet would request,

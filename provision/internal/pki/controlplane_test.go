@@ -188,14 +188,13 @@ func (p *plane) writePKI() {
 	for path, c := range map[string][2]string{
 		manifests.ControllerManagerKubeconfig: {"system:kube-controller-manager", "controller-manager"},
 		manifests.SchedulerKubeconfig:         {"system:kube-scheduler", "scheduler"},
-		manifests.KubeProxyKubeconfig:         {"system:kube-proxy", "kube-proxy"},
 	} {
 		file, err := pki.Kubeconfig{Cluster: "test", Server: "https://127.0.0.2:6443", User: c[0], CAFile: pki.Dir + "/ca.crt",
 			CertFile: pki.Dir + "/" + c[1] + ".crt", KeyFile: pki.Dir + "/" + c[1] + ".key"}.File()
 		p.ok(err)
 		p.write(path, file)
 	}
-	for name, leaf := range map[string]pki.Leaf{"admin": pki.AdminLeaf(), "operator": pki.OperatorLeaf("someone")} {
+	for name, leaf := range map[string]pki.Leaf{"admin": pki.AdminLeaf(), "operator": pki.OperatorLeaf("someone"), "kube-proxy": pki.KubeletClientLeaf(p.host)} {
 		cert, key, err := p.cas[pki.ClusterCA].Issue(leaf, now)
 		p.ok(err)
 		file, err := pki.Kubeconfig{Cluster: "test", Server: "https://127.0.0.2:6443", User: name, CA: p.cas[pki.ClusterCA].CertPEM(), Cert: cert, Key: key}.File()
@@ -339,6 +338,7 @@ func (p *plane) identities() {
 	for _, c := range []struct{ user, verb, what, want string }{
 		{"operator", "*", "*", "yes"},
 		{"kube-proxy", "list", "endpointslices.discovery.k8s.io", "yes"},
+		{"kube-proxy", "watch", "servicecidrs.networking.k8s.io", "yes"},
 		{"kube-proxy", "list", "secrets", "no"},
 		{"scheduler", "list", "pods", "yes"},
 		{"controller-manager", "list", "secrets", "yes"},

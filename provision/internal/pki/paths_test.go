@@ -40,7 +40,7 @@ func TestCatalogueFitsTheManifests(t *testing.T) {
 	for _, c := range MasterCertificates(Cluster{}, Host{Name: "m", Address: ip}) {
 		made = append(made, c.Cert.Path, c.Key.Path)
 		switch c.Name {
-		case "controller-manager", "scheduler", "drover-controller", "kube-proxy", "etcd/healthcheck-client":
+		case "controller-manager", "scheduler", "drover-controller", "etcd/healthcheck-client":
 			notByFlags = append(notByFlags, c.Cert.Path, c.Key.Path)
 		}
 	}

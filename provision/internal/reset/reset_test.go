@@ -19,7 +19,7 @@ import (
 )
 
 func master() Host {
-	cert := pki.NodeCertificates()[0]
+	cert := pki.MasterCertificates(pki.Cluster{}, pki.Host{})[0]
 	return Of("m", []resource.Resource{
 		resource.Unit{Host: "m", Name: manifests.EtcdUnit},
 		resource.Unit{Host: "m", Name: manifests.KubeletUnit},
@@ -39,9 +39,13 @@ func TestOf(t *testing.T) {
 	if d := cmp.Diff([]string{"etcd.service", "kubelet.service"}, h.Units); d != "" {
 		t.Error(d)
 	}
-	cert := pki.NodeCertificates()[0]
+	cert := pki.MasterCertificates(pki.Cluster{}, pki.Host{})[0]
 	// A unit's file is evidence, and another host's files are another host's.
-	if d := cmp.Diff([]string{manifests.EtcdJoinPath, pki.CAs()[0].Cert.Path, cert.Cert.Path, cert.Key.Path, manifests.SysctlPath, manifests.KubeletConfigPath}, h.Files); d != "" {
+	if d := cmp.Diff([]string{
+		manifests.EtcdJoinPath, pki.CAs()[0].Cert.Path, cert.Cert.Path, cert.Key.Path,
+		pki.Dir + "/kube-proxy.crt", pki.Dir + "/kube-proxy.key", // of an earlier drover
+		manifests.SysctlPath, manifests.KubeletConfigPath,
+	}, h.Files); d != "" {
 		t.Error(d)
 	}
 	dirs := h.dirs()
