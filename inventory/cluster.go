@@ -26,6 +26,8 @@ type Cluster struct {
 	API         API          `json:"api"`
 	SSH         SSH          `json:"ssh"`
 	Artifacts   Artifacts    `json:"artifacts"`
+	// CertificateLifetime is how long new certificates on the hosts last, except those of the CAs.
+	CertificateLifetime Seconds `json:"certificate_lifetime_seconds"`
 
 	Etcd              Etcd       `json:"etcd"`
 	Containerd        Containerd `json:"containerd"`
@@ -52,6 +54,13 @@ type Cluster struct {
 	sources sources       // the lines of the inventory files; see Quote
 	assumed diag.Problems // see Assumed
 }
+
+// The limits of Cluster.CertificateLifetime. The longest is the default. The shortest leaves time to renew a
+// certificate, and then the five minutes that Kubernetes' programs take to read it.
+const (
+	MinCertificateLifetime Seconds = 12 * 60
+	MaxCertificateLifetime Seconds = 365 * 24 * 60 * 60
+)
 
 // API is how clients reach the API servers.
 type API struct {

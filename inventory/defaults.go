@@ -40,6 +40,8 @@ func defaults(s sources) *Cluster {
 		Capacity:    Capacity{Profile: "standard"},
 		Puppet:      Puppet{Disable: true, Wait: 5 * 60, Hold: 60 * 60},
 		sources:     s,
+
+		CertificateLifetime: MaxCertificateLifetime,
 	}
 }
 

@@ -55,6 +55,8 @@ var clusterSpec = blockSpec{
 			help: "The IPv4 network that pods get their addresses from. It must not overlap the hosts' network."},
 		{name: "service_cidr", example: `"10.101.0.0/16"`, fixed: true,
 			help: "The IPv4 network that services get their addresses from. It must not overlap the hosts' network."},
+		{name: "certificate_lifetime", example: `"2160h"`, restarts: "drover-controller, kube-controller-manager",
+			help: "How long new certificates on the hosts last, from 12 minutes to a year. The CAs last ten years."},
 	},
 	blocks: []blockSpec{apiSpec},
 }

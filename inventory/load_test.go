@@ -69,8 +69,11 @@ func full() *Cluster {
 		Masters:     []string{"kube-master-1"},
 		PodCIDR:     netip.MustParsePrefix("10.100.0.0/16"),
 		ServiceCIDR: netip.MustParsePrefix("10.101.0.0/16"),
-		API:         API{Endpoint: "k8s.prod1.example.net:6443", Port: 6443},
-		SSH:         ssh,
+
+		CertificateLifetime: MaxCertificateLifetime,
+
+		API: API{Endpoint: "k8s.prod1.example.net:6443", Port: 6443},
+		SSH: ssh,
 		Artifacts: Artifacts{
 			Mirror: "http://mirror.example.net/k8s", Registry: "registry.example.net:5000", RegistryHTTP: true,
 			Lock: "testdata/my.lock.json", Pull: PullPush, FanOut: true, FanOutPort: 10271,

@@ -1,6 +1,9 @@
 package manifests
 
-import "net/netip"
+import (
+	"net/netip"
+	"time"
+)
 
 // ControllerManager holds the settings from which the systemd unit of a master's kube-controller-manager is
 // rendered.
@@ -8,13 +11,16 @@ type ControllerManager struct {
 	Service
 	ClusterName string
 	PodCIDR     netip.Prefix
+	// SigningDuration is how long the certificates last that it signs, such as the kubelets'. 0 means Kubernetes'
+	// default, a year.
+	SigningDuration time.Duration
 }
 
 // Files returns the systemd unit, with a stop timeout of 30 seconds. "CIS" numbers refer to the CIS Kubernetes
 // Benchmark.
 func (c ControllerManager) Files() ([]File, error) {
 	return collect(func() (File, error) {
-		return renderUnit(ControllerManagerUnit, c.Service, args{
+		flags := args{
 			"cluster-name": c.ClusterName,
 			// Calico's IPAM assigns pod addresses. The range is only informative.
 			"allocate-node-cidrs":              "false",
@@ -41,7 +47,11 @@ func (c ControllerManager) Files() ([]File, error) {
 			"profiling":         "false", // CIS 1.3.2
 			"tls-min-version":   "VersionTLS12",
 			"tls-cipher-suites": suites,
-		}, 30)
+		}
+		if c.SigningDuration != 0 {
+			flags["cluster-signing-duration"] = c.SigningDuration.String()
+		}
+		return renderUnit(ControllerManagerUnit, c.Service, flags, 30)
 	})
 }
 

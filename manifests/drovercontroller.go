@@ -20,9 +20,10 @@ const (
 // Controller renders the systemd unit and the permissions of drover's controller. They do not depend on
 // drover's version, so that different versions of drover want the same.
 type Controller struct {
-	SnapshotEvery     time.Duration // 0 means never
-	SnapshotDirectory string
-	SnapshotCommand   []string
+	SnapshotEvery       time.Duration // 0 means never
+	SnapshotDirectory   string
+	SnapshotCommand     []string
+	CertificateLifetime time.Duration // 0 means the controller's default, a year
 }
 
 // Files returns the systemd unit.
@@ -33,6 +34,9 @@ func (c Controller) Files() ([]File, error) {
 	}
 	for _, word := range c.SnapshotCommand {
 		flags = append(flags, quote("--snapshot-command="+word))
+	}
+	if c.CertificateLifetime != 0 {
+		flags = append(flags, "--certificate-lifetime="+c.CertificateLifetime.String())
 	}
 	return collect(func() (File, error) {
 		text, err := render(ControllerUnit, unit{Args: flags})

@@ -95,7 +95,11 @@ func TestWhatRenewsACertificate(t *testing.T) {
 			},
 			want: "n1/kubelet-client nothing m1/kubelet-client kubelet", problem: "rotateCertificates off",
 		},
-		"late":    {age: 340 * day, want: "m1/scheduler controller", problem: "m1: scheduler ends within 30 days"},
+		"late": {age: 340 * day, want: "m1/scheduler controller", problem: "m1: scheduler ends within 30 days"},
+		"late, for a short lifetime": {
+			age: 360 * day, change: func(c *inventory.Cluster, _, _ found) { c.CertificateLifetime = 90 * 24 * 60 * 60 },
+			problem: "m1: scheduler ends within 7 days",
+		},
 		"expired": {age: 366 * day, want: "m1/apiserver controller n1/kubelet-client nothing", problem: "kubelet-client has expired"},
 	} {
 		cluster := &inventory.Cluster{

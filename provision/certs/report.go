@@ -33,12 +33,15 @@ type Certificate struct {
 	DaysLeft  int       `json:"days_left"` // whole days; negative once it has expired
 	UsedBy    string    `json:"used_by"`
 	RenewedBy Renewer   `json:"renewed_by"`
+	// ApplyWithin is the time before its end in which apply has to run, such as "30 days". It is empty if something else
+	// renews it, and once that time has begun.
+	ApplyWithin string `json:"-"`
 }
 
 // Renewer is what renews a certificate, as things are now.
 type Renewer string
 
-// The renewers.
+// The renewers. The days are those of certificates that last a year.
 const (
 	ByController Renewer = "controller" // drover's controller on the same master, 60 days before the end
 	ByKubelet    Renewer = "kubelet"    // after 70 to 90 % of its validity
@@ -50,6 +53,7 @@ const (
 type judgement struct {
 	Report
 	now      time.Time
+	late     time.Duration       // the remaining validity at which apply renews
 	approver bool                // a controller runs, or may run on a master that was not read
 	troubles []string            // in the order found
 	hosts    map[string][]string // by trouble
@@ -60,6 +64,7 @@ func judge(c *inventory.Cluster, seen map[string]found, unreachable map[string]e
 	j := judgement{now: now, hosts: map[string][]string{}, Report: Report{
 		SchemaVersion: 1, Cluster: c.Name, Certificates: []Certificate{}, Problems: []string{}, NotRead: []string{}, Unreachable: unreachable,
 	}}
+	j.late = pki.ScheduleFor(c.CertificateLifetime.Duration()).Late
 	j.approver = slices.ContainsFunc(c.KubeMasters, func(m inventory.Host) bool {
 		return unreachable[m.Name] != nil || seen[m.Name].running[manifests.ControllerUnit]
 	})
@@ -108,7 +113,7 @@ func (j *judgement) add(h inventory.Host, name, path string, cert file, by Renew
 	if left <= 0 {
 		left -= day
 	}
-	j.Certificates = append(j.Certificates, Certificate{h.Name, name, path, cert.Subject, cert.NotAfter, int(left / day), usedBy(name), by})
+	j.Certificates = append(j.Certificates, Certificate{h.Name, name, path, cert.Subject, cert.NotAfter, int(left / day), usedBy(name), by, ""})
 }
 
 func (j *judgement) authorities(h inventory.Host, f found) {
@@ -152,8 +157,10 @@ func (j *judgement) leaves(h inventory.Host, f found) {
 		case by == ByNothing:
 		case left <= 0 || j.now.Before(cert.NotBefore):
 			j.trouble(h, "%s is not valid now: `drover apply` renews it", c.Name)
-		case left < pki.RenewBefore:
-			j.trouble(h, "%s ends within 30 days: `drover apply` renews it", c.Name)
+		case left < j.late:
+			j.trouble(h, "%s ends within %s: `drover apply` renews it", c.Name, pki.Span(j.late))
+		case by == ByApply:
+			j.Certificates[len(j.Certificates)-1].ApplyWithin = pki.Span(j.late)
 		}
 	}
 }

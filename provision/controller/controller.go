@@ -22,6 +22,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/client-go/tools/record"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/controller/certificates"
 	"github.com/droverctl/drover/provision/controller/kubeletserving"
@@ -37,13 +38,15 @@ type Options struct {
 	Version    string // drover's version
 	Log        *slog.Logger
 	Snapshots  snapshots.Schedule
+	// CertificateLifetime is how long the certificates last that it renews. 0 means a year.
+	CertificateLifetime time.Duration
 }
 
 // Defaults returns the paths and ports that `drover apply` installs the controller with.
 func Defaults() Options {
 	return Options{
 		Kubeconfig: manifests.ControllerKubeconfig, Listen: fmt.Sprintf("127.0.0.1:%d", manifests.ControllerPort),
-		Snapshots: snapshots.Schedule{Every: 6 * time.Hour},
+		Snapshots: snapshots.Schedule{Every: 6 * time.Hour}, CertificateLifetime: inventory.MaxCertificateLifetime.Duration(),
 	}
 }
 
@@ -57,9 +60,12 @@ const (
 	releaseLimit = 3 * time.Second
 )
 
-// Run runs the controller until ctx ends, and then returns nil. It only fails at its start, if the kubeconfig is
-// unusable. It waits for an API that does not answer, and stands for election again after it has lost the Lease.
+// Run runs the controller until ctx ends, and then returns nil. It only fails at its start, if the kubeconfig or
+// an option is unusable. It waits for an API that does not answer, and stands for election again after it has lost the Lease.
 func Run(ctx context.Context, o Options) error {
+	if least := inventory.MinCertificateLifetime.Duration(); o.CertificateLifetime != 0 && o.CertificateLifetime < least {
+		return fmt.Errorf("a certificate lifetime of %s is too short to renew in time: give %s or more", o.CertificateLifetime, least)
+	}
 	ctx = logr.NewContextWithSlogLogger(ctx, o.Log) // client-go logs there
 	api, err := connect(o.Kubeconfig)
 	if err != nil {
@@ -95,7 +101,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	o.Log.Info("started", "version", o.Version)
 	var renewing sync.WaitGroup // on every master: without valid certificates there is no leader
-	renewing.Go(func() { certificates.New(env).Run(ctx) })
+	renewing.Go(func() { certificates.New(env, o.CertificateLifetime).Run(ctx) })
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

@@ -209,7 +209,11 @@ func (o *Observation) certificates(hostname string) []Expiry {
 			out = append(out, Expiry{Name: c.Cert.Name, Why: "unreadable"})
 			continue
 		}
-		out = append(out, o.expiry(c.Cert.Name, desc))
+		e := o.expiry(c.Cert.Name, desc)
+		if left := desc.NotAfter.Sub(o.Source.Now()); left < pki.ScheduleFor(c.Cert.Leaf.Validity).Late {
+			e.EndsIn = pki.Span(left)
+		}
+		out = append(out, e)
 	}
 	slices.SortStableFunc(out, func(a, b Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
 	return out

@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/assess"
-	"github.com/droverctl/drover/provision/internal/pki"
 )
 
 // This file turns a collected Status into the list of problems that `drover status` prints. It avoids reporting the
@@ -133,8 +131,8 @@ func (s Status) findProblems() []string {
 			switch {
 			case c.Why != "":
 				add("%s: the certificate %s is %s", h.Name, c.Name, c.Why)
-			case c.DaysLeft < int(pki.RenewBefore/(24*time.Hour)):
-				add("%s: the certificate %s ends in %d days: `drover apply` renews it", h.Name, c.Name, c.DaysLeft)
+			case c.EndsIn != "":
+				add("%s: the certificate %s ends in %s: `drover apply` renews it", h.Name, c.Name, c.EndsIn)
 			}
 		}
 	}

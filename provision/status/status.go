@@ -66,6 +66,8 @@ type Expiry struct {
 	NotAfter time.Time `json:"not_after"`
 	DaysLeft int       `json:"days_left"`
 	Why      string    `json:"why,omitempty"` // what is wrong with it
+	// EndsIn is the time that a host's certificate has left, such as "29 days". It is empty until apply would renew it.
+	EndsIn string `json:"-"`
 }
 
 // NoNode is the NodeStatus.Why of a host that has not joined or was removed.

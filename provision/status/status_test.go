@@ -61,7 +61,7 @@ func TestJudge(t *testing.T) {
 		}, []string{"n: it is unreachable: timeout"}},
 		"a unit failed":    {func(s *Status) { s.Hosts[0].Components[1].State = "failed" }, []string{"n: drover-haproxy.service is failed"}},
 		"a binary missing": {func(s *Status) { s.Hosts[0].Components[0].Version = "" }, []string{"n: runc is absent"}},
-		"a certificate near its end": {func(s *Status) { s.Hosts[0].Certificates[0].DaysLeft = 29 },
+		"a certificate near its end": {func(s *Status) { s.Hosts[0].Certificates[0].EndsIn = "29 days" },
 			[]string{"n: the certificate kube-proxy ends in 29 days: `drover apply` renews it"}},
 		"a certificate missing": {func(s *Status) { s.Hosts[0].Certificates[0].Why = "absent" }, []string{"n: the certificate kube-proxy is absent"}},
 		"an authority":          {func(s *Status) { s.Authorities = []Expiry{{Name: "ca", Why: "the CA ends"}} }, []string{"the CA ends"}},
@@ -108,14 +108,14 @@ func TestJudge(t *testing.T) {
 		}, []string{"n: the inventory names it, and the cluster has no such node: `drover apply` has it join; if it was removed, delete its block from the inventory"}},
 		"calico-node does not run, so its host has no session": {func(s *Status) {
 			s.Hosts[0].Network = "calico-node is not Ready: container calico-node CrashLoopBackOff"
-			s.Hosts[0].Certificates[0].DaysLeft, s.Hosts[0].Node = 1, NodeStatus{Why: "is not Ready: no network"}
+			s.Hosts[0].Certificates[0].EndsIn, s.Hosts[0].Node = "24 hours", NodeStatus{Why: "is not Ready: no network"}
 			for i := range s.BGP.BigIPs {
 				s.BGP.BigIPs[i].Sessions[0] = BGPSession{Host: "n", Why: "no BIRD"}
 			}
 			s.BGP.Mesh = []MeshStatus{{Host: "m", Want: 1, Down: []string{"n: Connect"}}, {Host: "n", Why: "no BIRD"}}
 		}, []string{
 			"n: calico-node is not Ready: container calico-node CrashLoopBackOff",
-			"n: the certificate kube-proxy ends in 1 days: `drover apply` renews it",
+			"n: the certificate kube-proxy ends in 24 hours: `drover apply` renews it",
 			"n: the node is not Ready: no network",
 		}},
 		"API servers that a host does not reach, and what follows from it": {func(s *Status) {

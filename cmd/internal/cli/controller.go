@@ -38,6 +38,7 @@ renews its own certificates. It reads no inventory.`,
 	}
 	c.Flags().StringVar(&o.Kubeconfig, "kubeconfig", o.Kubeconfig, "`file` by which it reaches the API")
 	c.Flags().StringVar(&o.Listen, "listen", o.Listen, "`address` on which it serves /healthz and /metrics")
+	c.Flags().DurationVar(&o.CertificateLifetime, "certificate-lifetime", o.CertificateLifetime, "`duration` for which it renews certificates")
 	c.Flags().DurationVar(&o.Snapshots.Every, "snapshot-every", o.Snapshots.Every, "`duration` between two snapshots of etcd; 0s for none")
 	c.Flags().StringVar(&o.Snapshots.Directory, "snapshot-directory", "", "`directory` that snapshots are copied to")
 	c.Flags().StringArrayVar(&o.Snapshots.Command, "snapshot-command", nil, "a `word` of the command that gets each snapshot; once for each word")

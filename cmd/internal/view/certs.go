@@ -48,9 +48,9 @@ func (v View) Certs(r certs.Report, f Format) error {
 	if len(groups) > 0 {
 		table(&b, rows)
 	}
-	if byApply != nil && byApply.DaysLeft >= renewalDays {
-		fmt.Fprintf(&b, "\nRun `drover apply` in the %d days before %s: nothing else renews %s on %s.\n",
-			renewalDays, byApply.NotAfter.Format(time.DateOnly), byApply.Name, byApply.Host)
+	if byApply != nil && byApply.ApplyWithin != "" {
+		fmt.Fprintf(&b, "\nRun `drover apply` in the %s before %s: nothing else renews %s on %s.\n",
+			byApply.ApplyWithin, byApply.NotAfter.Format(time.DateOnly), byApply.Name, byApply.Host)
 	}
 	problems(&b, r.Problems)
 	return v.Line(strings.TrimRight(b.String(), "\n"))

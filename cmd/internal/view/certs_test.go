@@ -14,7 +14,7 @@ func TestCertsOfAThousandHostsFitAScreen(t *testing.T) {
 	for i := range 1000 {
 		c := certs.Certificate{
 			Host: fmt.Sprint("n", i), Name: "kube-proxy", UsedBy: "kube-proxy", RenewedBy: certs.ByApply,
-			DaysLeft: 100 + (i+500)%1000,
+			ApplyWithin: "30 days", DaysLeft: 100 + (i+500)%1000,
 		}
 		c.NotAfter = time.Date(2026, 1, 1+c.DaysLeft, 0, 0, 0, 0, time.UTC)
 		if i < 3 {

@@ -119,12 +119,9 @@ func soonest(certs []status.Expiry) string {
 	return fmt.Sprintf("%d days (%s)", c.DaysLeft, c.Name)
 }
 
-// renewalDays is how many days before its expiry a certificate is renewed.
-const renewalDays = 30
-
 // lasting reports whether the certificate that expires first has no defect and is not yet due for renewal.
 func lasting(certs []status.Expiry) bool {
-	return len(certs) == 0 || certs[0].Why == "" && certs[0].DaysLeft >= renewalDays
+	return len(certs) == 0 || certs[0].Why == "" && certs[0].EndsIn == ""
 }
 
 // hostSessions counts the BGP sessions that a host reports, with BIG-IPs and with other hosts. well means that all

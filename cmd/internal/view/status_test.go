@@ -80,7 +80,7 @@ func hurt(s status.Status) status.Status {
 	name := s.Hosts[last].Name
 	s.Hosts[last].Components[2].State = "failed"
 	s.Hosts[last].Node = status.NodeStatus{Why: "is not Ready: Kubelet stopped posting node status.", Cordoned: true}
-	s.Hosts[last].Certificates[0].DaysLeft = 12
+	s.Hosts[last].Certificates[0].DaysLeft, s.Hosts[last].Certificates[0].EndsIn = 12, "12 days"
 	s.Hosts[other] = status.HostStatus{
 		Name: s.Hosts[other].Name, Role: inventory.RoleNode, Unreachable: "unreachable while connecting: i/o timeout",
 		Node: status.NodeStatus{Ready: true}, Components: []status.Component{}, Certificates: []status.Expiry{},

@@ -18,17 +18,19 @@ import (
 	"github.com/droverctl/drover/provision/internal/renewal"
 )
 
-// New returns the loop.
-func New(env loop.Env) loop.Loop {
-	return loop.NewChore(env, "certificates", "CertificateNotRenewed", func(ctx context.Context, m loop.Master) error {
+// New returns the loop. It makes certificates that last for validity; 0 means a year.
+func New(env loop.Env, validity time.Duration) loop.Loop {
+	schedule := pki.ScheduleFor(validity)
+	chore := loop.NewChore(env, "certificates", "CertificateNotRenewed", func(ctx context.Context, m loop.Master) error {
 		renewed, err := renewal.Master{
-			Certificates: pki.MasterCertificates(pki.Cluster{}, pki.Host{Name: m.Host}), Now: time.Now,
+			Certificates: pki.MasterCertificates(pki.Cluster{}, pki.Host{Name: m.Host}), Schedule: schedule, Now: time.Now,
 			Locked: func(ctx context.Context) (bool, error) {
 				state := lock.Fleet{Masters: []lock.Conn{local.Host(m.Host)}}.Show(ctx)
 				return len(state.Runs) > 0, state.Failed[m.Host]
 			},
 			Turn: func(ctx context.Context) (bool, error) {
-				return renewal.TakeTurn(ctx, env.API.CoordinationV1().Leases(metav1.NamespaceSystem), manifests.RenewalLease, m.Host, time.Now())
+				leases := env.API.CoordinationV1().Leases(metav1.NamespaceSystem)
+				return renewal.TakeTurn(ctx, leases, manifests.RenewalLease, m.Host, schedule.Turn, time.Now())
 			},
 		}.Renew(ctx)
 		if len(renewed) > 0 {
@@ -40,4 +42,6 @@ func New(env loop.Env) loop.Loop {
 		}
 		return err
 	})
+	chore.Every = schedule.Look
+	return chore
 }

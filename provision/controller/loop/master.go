@@ -14,8 +14,10 @@ import (
 	"github.com/droverctl/drover/provision/internal/membership"
 )
 
-// Chore is a Loop that works on the master itself, at its start and then once a minute.
+// Chore is a Loop that works on the master itself, at its start and then at intervals.
 type Chore struct {
+	Every time.Duration // the pause between two rounds; NewChore sets a minute
+
 	env     Env
 	failure string // the reason of its warnings
 	do      func(ctx context.Context, m Master) error
@@ -35,7 +37,7 @@ func NewChore(env Env, name, failure string, do func(ctx context.Context, m Mast
 		Name: "drover_controller_" + name + "_failing", Help: "1 while the loop fails on this master. The log says why.",
 	})
 	env.Metrics.MustRegister(failing)
-	return &Chore{env, failure, do, failing}
+	return &Chore{time.Minute, env, failure, do, failing}
 }
 
 // remindAfter is how often a failure that lasts is reported. The API keeps an Event for an hour.
@@ -71,7 +73,7 @@ func (c *Chore) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(time.Minute):
+		case <-time.After(c.Every):
 		}
 	}
 }

@@ -20,7 +20,10 @@ func (b *builder) controller(h inventory.Host) error {
 		}
 	}
 	etcd := b.Cluster.Etcd
-	unit := manifests.Controller{SnapshotEvery: etcd.SnapshotEvery.Duration(), SnapshotDirectory: etcd.SnapshotDirectory, SnapshotCommand: etcd.SnapshotCommand}
+	unit := manifests.Controller{
+		SnapshotEvery: etcd.SnapshotEvery.Duration(), SnapshotDirectory: etcd.SnapshotDirectory, SnapshotCommand: etcd.SnapshotCommand,
+		CertificateLifetime: b.shortLifetime(),
+	}
 	files, err := b.Rendered.all(unit, unit.Files)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -320,7 +321,16 @@ func (b *builder) endpoint() string {
 // host of the inventory's endpoint.
 func (b *builder) trustCluster() pki.Cluster {
 	host, _, _ := strings.Cut(b.Cluster.API.Endpoint, ":")
-	return pki.Cluster{ServiceIP: b.Cluster.ServiceCIDR.Masked().Addr().Next(), Endpoint: host}
+	return pki.Cluster{ServiceIP: b.Cluster.ServiceCIDR.Masked().Addr().Next(), Endpoint: host, Validity: b.shortLifetime()}
+}
+
+// shortLifetime returns how long certificates last, or 0 if that is a year. A year is the default of all programs, and
+// so needs no flag.
+func (b *builder) shortLifetime() time.Duration {
+	if d := b.Cluster.CertificateLifetime.Duration(); d != pki.LeafValidity {
+		return d
+	}
+	return 0
 }
 
 // dns returns the address of the cluster DNS: by convention the 10th of the service CIDR.

@@ -22,6 +22,7 @@ import (
 // TestEffects has it.
 var others = map[string]string{
 	"cluster.kubernetes":                `"1.37.1"`,
+	"cluster.certificate_lifetime":      `"12m"`,
 	"cluster.api.endpoint":              `"k8s.example.net:6443"`,
 	"artifacts.mirror":                  `"http://mirror.example.net"`,
 	"artifacts.registry":                `"registry.example.net"`,

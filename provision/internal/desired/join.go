@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -237,6 +238,7 @@ func (b *builder) credentials(h inventory.Host) ([]host.File, error) {
 		path string
 		leaf pki.Leaf
 	}{{kubeletServerCert, pki.KubeletServerLeaf(at)}, {kubeletClientCert, pki.KubeletClientLeaf(at)}} {
+		c.leaf.Validity = cmp.Or(b.shortLifetime(), c.leaf.Validity)
 		cert, key, err := b.Bundle.Authority(pki.ClusterCA).Issue(c.leaf, b.Now())
 		if err != nil {
 			return nil, err

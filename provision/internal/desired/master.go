@@ -111,6 +111,7 @@ const apiServerLimit = 4 * time.Minute
 func (b *builder) controllerManager(h inventory.Host) error {
 	manager := manifests.ControllerManager{
 		Service: b.service(b.Cluster.ControllerManager.ExtraArgs), ClusterName: b.Cluster.Name, PodCIDR: b.Cluster.PodCIDR,
+		SigningDuration: b.shortLifetime(),
 	}
 	files, err := b.Rendered.all(manager, manager.Files)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 // Validity of certificates, the same as with kubeadm.
 const (
 	CAValidity   = 10 * 365 * 24 * time.Hour
-	LeafValidity = 365 * 24 * time.Hour
+	LeafValidity = 365 * 24 * time.Hour // the inventory can shorten it for the certificates on hosts
 	// APIValidity is the validity of drover's own client certificates, which only exist in memory.
 	APIValidity = time.Hour
 )

@@ -1,10 +1,12 @@
 package pki
 
 import (
+	"cmp"
 	"io/fs"
 	"net/netip"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/droverctl/drover/manifests"
 )
@@ -78,11 +80,12 @@ type Certificate struct {
 	Key  File
 }
 
-// Cluster holds the cluster-wide names and addresses that go into certificates.
+// Cluster holds the cluster-wide settings that go into certificates.
 type Cluster struct {
-	ServiceIP netip.Addr // the first address of the service CIDR, used by the Service "kubernetes"
-	Domain    string     // domain of services; empty means cluster.local
-	Endpoint  string     // host name or address of the API endpoint; empty if there is none
+	ServiceIP netip.Addr    // the first address of the service CIDR, used by the Service "kubernetes"
+	Domain    string        // domain of services; empty means cluster.local
+	Endpoint  string        // host name or address of the API endpoint; empty if there is none
+	Validity  time.Duration // of the masters' certificates; 0 means LeafValidity
 }
 
 // Host holds the name and address that go into a host's certificates.
@@ -93,7 +96,7 @@ type Host struct {
 
 // MasterCertificates returns the certificates of a master.
 func MasterCertificates(c Cluster, h Host) []Certificate {
-	return []Certificate{
+	all := []Certificate{
 		// etcd's peers and its gateway also use these server certificates as clients.
 		leaf("etcd/server", EtcdCA, etcdLeaf(h)),
 		leaf("etcd/peer", EtcdCA, etcdLeaf(h)),
@@ -106,6 +109,10 @@ func MasterCertificates(c Cluster, h Host) []Certificate {
 		leaf("scheduler", ClusterCA, client("system:kube-scheduler")),
 		leaf(manifests.ControllerName, ClusterCA, client(manifests.ControllerUser)),
 	}
+	for i := range all {
+		all[i].Leaf.Validity = cmp.Or(c.Validity, LeafValidity)
+	}
+	return all
 }
 
 // FormerFiles returns the files of kube-proxy's own certificate, which earlier versions of drover put on every host.

@@ -13,12 +13,8 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// Remaining validity at which certificates are renewed or reported.
+// Remaining validity at which CAs are reported. They are not renewed automatically, and replacing one needs planning.
 const (
-	// RenewBefore applies to leaf certificates, which are then renewed.
-	RenewBefore = 30 * 24 * time.Hour
-	// WarnCABefore and FailCABefore apply to CAs. They are not renewed automatically, and replacing
-	// one needs planning.
 	WarnCABefore = 365 * 24 * time.Hour
 	FailCABefore = 90 * 24 * time.Hour
 )
@@ -120,12 +116,12 @@ func subject(cn string, orgs []string) string {
 
 // State returns the properties of an existing certificate that drover compares with those from Wanted or WantedCA; a
 // difference becomes a change in the plan. It omits properties that differ between equivalent certificates, such as the
-// serial number.
-func State(d Description, now time.Time) plan.State {
+// serial number. validity is that of a new leaf certificate in its place; see ScheduleFor.
+func State(d Description, validity time.Duration, now time.Time) plan.State {
 	s := plan.State{
 		"subject": d.Subject,
 		"key":     d.KeyType,
-		"expires": expires(d, now),
+		"expires": expires(d, ScheduleFor(validity).Late, now),
 	}
 	if d.CA {
 		s["ca"] = "true"
@@ -166,14 +162,14 @@ func WantedCA(ca Description) plan.State {
 
 // expires returns "ok", or why the validity period calls for a new certificate. Any other value than "ok" differs from
 // the wanted state, and so triggers the renewal of a leaf certificate.
-func expires(d Description, now time.Time) string {
+func expires(d Description, late time.Duration, now time.Time) string {
 	switch {
 	case now.Before(d.NotBefore):
 		return "not yet valid (" + date(d.NotBefore) + ")"
 	case !now.Before(d.NotAfter):
 		return "expired (" + date(d.NotAfter) + ")"
-	case !d.CA && d.NotAfter.Sub(now) < RenewBefore:
-		return "within 30 days (" + date(d.NotAfter) + ")"
+	case !d.CA && d.NotAfter.Sub(now) < late:
+		return "within " + Span(late) + " (" + date(d.NotAfter) + ")"
 	}
 	return "ok"
 }

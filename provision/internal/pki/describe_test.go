@@ -20,11 +20,11 @@ func TestIssuedIsWanted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(Wanted(c.Leaf, ca.Describe()), State(d, now)); diff != "" {
+		if diff := cmp.Diff(Wanted(c.Leaf, ca.Describe()), State(d, LeafValidity, now)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", c.Name, diff)
 		}
 	}
-	if diff := cmp.Diff(WantedCA(ca.Describe()), State(ca.Describe(), now)); diff != "" {
+	if diff := cmp.Diff(WantedCA(ca.Describe()), State(ca.Describe(), LeafValidity, now)); diff != "" {
 		t.Errorf("CA (-want +got):\n%s", diff)
 	}
 }
@@ -53,7 +53,7 @@ func TestStateShowsWhatDiffers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, want := State(d, now), Wanted(base, ca.Describe())
+		got, want := State(d, LeafValidity, now), Wanted(base, ca.Describe())
 		var differ []string
 		for k := range want {
 			if got[k] != want[k] {
@@ -67,6 +67,7 @@ func TestStateShowsWhatDiffers(t *testing.T) {
 }
 
 func TestExpires(t *testing.T) {
+	const late = 30 * 24 * time.Hour
 	end := time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC)
 	leaf := Description{NotBefore: end.Add(-LeafValidity), NotAfter: end}
 	ca := Description{NotBefore: end.Add(-CAValidity), NotAfter: end, CA: true}
@@ -75,9 +76,9 @@ func TestExpires(t *testing.T) {
 		at   time.Time
 		want string
 	}{
-		{leaf, end.Add(-RenewBefore - time.Second), "ok"},
-		{leaf, end.Add(-RenewBefore), "ok"},
-		{leaf, end.Add(-RenewBefore + time.Second), "within 30 days (2027-01-02)"},
+		{leaf, end.Add(-late - time.Second), "ok"},
+		{leaf, end.Add(-late), "ok"},
+		{leaf, end.Add(-late + time.Second), "within 30 days (2027-01-02)"},
 		{leaf, end.Add(-time.Second), "within 30 days (2027-01-02)"},
 		{leaf, end, "expired (2027-01-02)"},
 		{leaf, leaf.NotBefore.Add(-time.Second), "not yet valid (2026-01-02)"},
@@ -85,7 +86,7 @@ func TestExpires(t *testing.T) {
 		{ca, end.Add(-time.Second), "ok"},
 		{ca, end, "expired (2027-01-02)"},
 	} {
-		if got := State(c.d, c.at)["expires"]; got != c.want {
+		if got := State(c.d, LeafValidity, c.at)["expires"]; got != c.want {
 			t.Errorf("at %s: %q, want %q", c.at, got, c.want)
 		}
 	}

@@ -10,14 +10,10 @@ import (
 	"time"
 )
 
-// RenewEarly is the remaining validity at which a master renews its own certificates. It is longer than RenewBefore,
-// so that a plan finds nothing to renew while that works.
-const RenewEarly = 2 * RenewBefore
-
 // Foreign returns why drover cannot have made the certificate d in the place of c, or nil if it can. ca describes the
 // CA that signs c. The names and addresses may differ from those of c: they follow the inventory.
 func (c Certificate) Foreign(d, ca Description) error {
-	have, want := State(d, d.NotBefore), Wanted(c.Leaf, ca)
+	have, want := State(d, c.Leaf.Validity, d.NotBefore), Wanted(c.Leaf, ca)
 	if have["issuer"] != want["issuer"] {
 		return errors.New("another CA has signed it")
 	}
@@ -34,24 +30,24 @@ func (c Certificate) Foreign(d, ca Description) error {
 
 // Due reports whether a master renews the certificate d now. It does not if the CA ca could not issue a better one.
 // A certificate that is not valid yet is due, because a wrong clock has made it.
-func Due(d, ca Description, now time.Time) bool {
+func (s Schedule) Due(d, ca Description, now time.Time) bool {
 	if now.Before(ca.NotBefore) || !now.Before(ca.NotAfter) {
 		return false
 	}
-	return now.Before(d.NotBefore) || d.NotAfter.Sub(now) < RenewEarly && d.NotAfter.Before(ca.NotAfter)
+	return now.Before(d.NotBefore) || d.NotAfter.Sub(now) < s.Early && d.NotAfter.Before(ca.NotAfter)
 }
 
 // Renew returns, in PEM format, a certificate with the subject, names, usages and key of old that is valid for
-// LeafValidity from now, or until the CA ends. old may have expired. It is an error if this CA has not signed old, or
+// validity from now, or until the CA ends. old may have expired. It is an error if this CA has not signed old, or
 // if key does not belong to it.
-func (a Authority) Renew(old *x509.Certificate, key Key, now time.Time) ([]byte, error) {
+func (a Authority) Renew(old *x509.Certificate, key Key, validity time.Duration, now time.Time) ([]byte, error) {
 	if err := old.CheckSignatureFrom(a.Cert); err != nil {
 		return nil, fmt.Errorf("pki: %s has not signed the certificate: %w", a, err)
 	}
 	if !key.Fits(old) {
 		return nil, errors.New("pki: the key does not belong to the certificate")
 	}
-	l := Leaf{CommonName: old.Subject.CommonName, Organizations: old.Subject.Organization, DNSNames: old.DNSNames, Validity: LeafValidity}
+	l := Leaf{CommonName: old.Subject.CommonName, Organizations: old.Subject.Organization, DNSNames: old.DNSNames, Validity: validity}
 	for _, ip := range old.IPAddresses {
 		address, _ := netip.AddrFromSlice(ip) // a parsed certificate has only addresses of 4 or 16 bytes
 		l.IPs = append(l.IPs, address)

@@ -20,6 +20,7 @@ import (
 type Master struct {
 	Root         string            // prefix of all paths; empty except in tests
 	Certificates []pki.Certificate // those that drover makes for this master
+	Schedule     pki.Schedule
 	Now          func() time.Time
 	// Locked reports whether a drover run holds the cluster's lock, and so may write the same files.
 	Locked func(context.Context) (bool, error)
@@ -33,15 +34,12 @@ type Renewed struct {
 	NotAfter time.Time // of the new one
 }
 
-// urgent is the remaining validity below which a master does not wait for the others.
-const urgent = time.Hour
-
 // Renew renews the certificates that are due, and returns them. It does nothing while it is the turn of another master
 // or of a drover run. The error names each certificate that could not be read or renewed; the others are renewed anyway.
 func (m Master) Renew(ctx context.Context) ([]Renewed, error) {
 	var due []pki.Certificate
 	var errs []error
-	left := pki.RenewEarly // of the certificate that ends first
+	left := m.Schedule.Early // of the certificate that ends first
 	for _, c := range m.Certificates {
 		found, err := m.due(c)
 		if err != nil {
@@ -59,7 +57,7 @@ func (m Master) Renew(ctx context.Context) ([]Renewed, error) {
 		return nil, nil
 	case len(due) == 0:
 		return nil, errors.Join(errs...)
-	case err != nil && left >= pki.RenewBefore:
+	case err != nil && left >= m.Schedule.Late:
 		return nil, fmt.Errorf("certificates are renewed later: whether drover runs is not known: %w", err)
 	}
 	if may, err := m.mayRenew(ctx, left); !may {
@@ -91,11 +89,11 @@ func validFor(c *x509.Certificate, now time.Time) time.Duration {
 // mayRenew decides whether to renew now, when the first certificate has the validity left. The less that is, the less
 // a master waits: an expired certificate may be the reason why the API does not answer.
 func (m Master) mayRenew(ctx context.Context, left time.Duration) (bool, error) {
-	if left < urgent {
+	if left < m.Schedule.Urgent {
 		return true, nil
 	}
 	turn, err := m.Turn(ctx)
-	if err != nil && left >= pki.RenewBefore {
+	if err != nil && left >= m.Schedule.Late {
 		return false, fmt.Errorf("certificates are renewed later: whether another master renews is not known: %w", err)
 	}
 	return turn || err != nil, nil
@@ -116,7 +114,7 @@ func (m Master) due(c pki.Certificate) (*x509.Certificate, error) {
 		return nil, err
 	}
 	d, err := pki.Describe(text)
-	if err != nil || !pki.Due(d, ca, m.Now()) {
+	if err != nil || !m.Schedule.Due(d, ca, m.Now()) {
 		return nil, err
 	}
 	info, err := os.Lstat(m.path(c.Cert))
@@ -149,7 +147,7 @@ func (m Master) renew(c pki.Certificate) (*x509.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := ca.Renew(old, key, m.Now())
+	text, err := ca.Renew(old, key, m.Schedule.Validity, m.Now())
 	if err != nil {
 		return nil, err
 	}

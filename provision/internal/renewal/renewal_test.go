@@ -42,7 +42,7 @@ type master struct {
 
 func newMaster(t *testing.T, caValidity, left time.Duration) *master {
 	m := &master{cas: map[pki.CAName]pki.Authority{}, Master: Master{
-		Root: t.TempDir(), Locked: answer(false, nil), Turn: answer(true, nil),
+		Root: t.TempDir(), Locked: answer(false, nil), Turn: answer(true, nil), Schedule: pki.ScheduleFor(pki.LeafValidity),
 		Now: func() time.Time { return made.Add(pki.LeafValidity - left) },
 		// A master knows its name, but not all names in its certificates.
 		Certificates: pki.MasterCertificates(pki.Cluster{}, pki.Host{Name: "m1"}),
@@ -86,7 +86,7 @@ func TestRenewedCertificatesAreWhatAPlanWants(t *testing.T) {
 		}
 		for _, c := range wanted() {
 			d := must(pki.Describe(m.read(c.Cert)))
-			if have, want := pki.State(d, m.Now()), pki.Wanted(c.Leaf, m.cas[c.CA].Describe()); !maps.Equal(have, want) {
+			if have, want := pki.State(d, c.Leaf.Validity, m.Now()), pki.Wanted(c.Leaf, m.cas[c.CA].Describe()); !maps.Equal(have, want) {
 				t.Errorf("%s is %v, want %v", c.Name, have, want)
 			}
 			if _, err := tls.LoadX509KeyPair(m.path(c.Cert), m.path(c.Key)); err != nil {
@@ -128,6 +128,21 @@ func TestWhenAMasterRenews(t *testing.T) {
 		m.Locked, m.Turn = answer(c.locked, nil), answer(c.turn, c.api)
 		if renewed, err := m.Renew(t.Context()); (len(renewed) > 0) != c.renews || (err != nil) != c.errs {
 			t.Errorf("%s: %v, %v", name, renewed, err)
+		}
+	}
+}
+
+func TestAShortLifetime(t *testing.T) {
+	const lifetime = 12 * time.Minute
+	for _, c := range []struct {
+		left         time.Duration
+		turn, renews bool
+	}{{9 * time.Minute, true, false}, {7 * time.Minute, true, true}, {7 * time.Minute, false, false}, {5 * time.Minute, false, true}} {
+		m := newMaster(t, pki.CAValidity, c.left)
+		m.Schedule, m.Turn = pki.ScheduleFor(lifetime), answer(c.turn, nil)
+		renewed, err := m.Renew(t.Context())
+		if err != nil || (len(renewed) > 0) != c.renews || c.renews && !renewed[0].NotAfter.Equal(m.Now().Add(lifetime)) {
+			t.Errorf("%+v: %v, %v", c, renewed, err)
 		}
 	}
 }
@@ -235,7 +250,7 @@ func TestOneMasterAtATime(t *testing.T) {
 		{"m3", 99999, nil, true}, {"m1", 50, nil, true}, // after a wrong clock
 	} {
 		leases.refusal = step.refusal
-		if got, err := TakeTurn(t.Context(), leases, "turn", step.master, made.Add(step.minute*time.Minute)); got != step.want || err != nil {
+		if got, err := TakeTurn(t.Context(), leases, "turn", step.master, 10*time.Minute, made.Add(step.minute*time.Minute)); got != step.want || err != nil {
 			t.Errorf("%s in minute %d: %v, %v", step.master, step.minute, got, err)
 		}
 	}

@@ -16,27 +16,23 @@ type Leases interface {
 	Update(ctx context.Context, l *coordinationv1.Lease, o metav1.UpdateOptions) (*coordinationv1.Lease, error)
 }
 
-const (
-	// turnLength is how long the other masters wait after one has renewed. By then all its programs use the new files.
-	turnLength = 10 * time.Minute
-	// turnLimit is the time limit of TakeTurn.
-	turnLimit = 10 * time.Second
-)
+// turnLimit is the time limit of TakeTurn.
+const turnLimit = 10 * time.Second
 
 // TakeTurn reports whether master may renew its certificates now. If so, it holds the Lease with the given name, and
-// the other masters wait ten minutes. A master cannot prolong its turn, so one that fails to renew holds up no other.
-func TakeTurn(ctx context.Context, leases Leases, name, master string, now time.Time) (bool, error) {
+// the other masters wait for length. A master cannot prolong its turn, so one that fails to renew holds up no other.
+func TakeTurn(ctx context.Context, leases Leases, name, master string, length time.Duration, now time.Time) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, turnLimit)
 	defer cancel()
 	spec := coordinationv1.LeaseSpec{
-		HolderIdentity: &master, RenewTime: &metav1.MicroTime{Time: now}, LeaseDurationSeconds: new(int32(turnLength / time.Second)),
+		HolderIdentity: &master, RenewTime: &metav1.MicroTime{Time: now}, LeaseDurationSeconds: new(int32(length / time.Second)),
 	}
 	lease, err := leases.Get(ctx, name, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err):
 		_, err = leases.Create(ctx, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: spec}, metav1.CreateOptions{})
 	case err == nil:
-		if !isFree(lease.Spec, master, now) {
+		if !isFree(lease.Spec, master, length, now) {
 			return false, nil
 		}
 		lease.Spec = spec
@@ -50,11 +46,11 @@ func TakeTurn(ctx context.Context, leases Leases, name, master string, now time.
 
 // isFree reports whether master may take a Lease. The last holder waits twice as long, so that the others come first.
 // A time far in the future is that of a wrong clock.
-func isFree(s coordinationv1.LeaseSpec, master string, now time.Time) bool {
+func isFree(s coordinationv1.LeaseSpec, master string, length time.Duration, now time.Time) bool {
 	if s.HolderIdentity == nil || s.RenewTime == nil {
 		return true
 	}
-	wait := turnLength
+	wait := length
 	if *s.HolderIdentity == master {
 		wait *= 2
 	}

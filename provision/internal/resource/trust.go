@@ -111,7 +111,7 @@ func (c Certificate) Observe(_ context.Context, seen Observation) (plan.State, e
 	if err != nil {
 		return plan.State{"certificate": "unreadable"}, nil //nolint:nilerr // a malformed certificate is a state
 	}
-	state := pki.State(desc, c.Now())
+	state := pki.State(desc, c.Cert.Leaf.Validity, c.Now())
 	if state["issuer"] == pki.Wanted(c.Cert.Leaf, c.authority().Describe())["issuer"] {
 		state["issuer"] = clusterOwn
 	}
