@@ -18,7 +18,7 @@ import (
 const former = "489aefd"
 
 // A cluster that a former drover has made is as it should be, but for what this one changes on
-// purpose, and that starts nothing again.
+// purpose, and that restarts only kube-proxy, which changes to the kubelet's certificate.
 func TestClusterOfAFormerDrover(t *testing.T) {
 	suite.Need(t)
 	if !labkit.Soak() {
@@ -39,7 +39,7 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 	}
 	starts := func() (all []string) {
 		for _, h := range c.hosts() {
-			all = append(all, c.ssh(t, h, "systemctl show -p Id,ExecMainStartTimestampMonotonic etcd kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy containerd drover-haproxy"))
+			all = append(all, c.ssh(t, h, "systemctl show -p Id,ExecMainStartTimestampMonotonic etcd kube-apiserver kube-controller-manager kube-scheduler kubelet containerd drover-haproxy"))
 		}
 		return all
 	}
@@ -72,6 +72,11 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 	}
 	c.apply(t)
 	c.inSync(t)
+	for _, h := range c.hosts() {
+		c.ssh(t, h, "! ls /etc/kubernetes/pki | grep kube-proxy")
+	}
+	c.login(t)
+	c.newService(t, "after")
 	if d := cmp.Diff(before, starts()); d != "" {
 		t.Errorf("something was started again:\n%s", d)
 	}

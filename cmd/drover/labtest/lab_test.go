@@ -77,7 +77,8 @@ type shape struct {
 	Etcd                             string // its version; drover's default when empty
 	BlockSize                        int
 	// Snapshots are the attributes of the etcd block that are about snapshots.
-	Snapshots string
+	Snapshots           string
+	CertificateLifetime string // drover's default when empty
 }
 
 func (s shape) masters() []string { return s.numbered("kube-master", s.Masters) }
@@ -138,6 +139,7 @@ cluster "{{.shape.Cluster}}" {
   pod_cidr     = "{{or .shape.PodCIDR "` + podCIDR + `"}}"
   service_cidr = "{{or .shape.ServiceCIDR "` + serviceCIDR + `"}}"
   {{with .shape.Kubernetes}}kubernetes = "{{.}}"{{end}}
+  {{with .shape.CertificateLifetime}}certificate_lifetime = "{{.}}"{{end}}
 }
 {{with .shape.Waived}}preflight {
 {{range .}}  waive "{{.}}" {
