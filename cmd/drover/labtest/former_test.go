@@ -44,9 +44,16 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 		return all
 	}
 	before := starts()
+	const both = "kube-master-1, kube-node-1: "
 	want := []string{
+		both + "~ unit:kube-proxy.service: inputs differ",
 		"f5-a: ~ bgp:neighbors: configuration: missing: " + fmt.Sprintf("ip prefix-list drover-%[1]s seq 5 permit %[2]s le 26, ip prefix-list drover-%[1]s seq 10 permit %[3]s le 32, ", c.Name, podCIDR, serviceCIDR) +
 			"neighbor NAME maximum-prefix 2048 warning-only, neighbor NAME ...", // and its description and the list
+		both + "- file:/etc/kubernetes/pki/kube-proxy.key: no longer wanted",
+		both + "- file:/etc/kubernetes/pki/kube-proxy.crt: no longer wanted",
+		both + "~ file:/etc/kubernetes/kube-proxy.conf: content differs",
+		both + "~ fact:drover: state differs",
+		"cluster: + object:ClusterRoleBinding drover:node-proxier",
 		"kube-master-1: + file:/etc/kubernetes/drover-controller.conf",
 		"kube-master-1: + program:drover-controller",
 		"kube-master-1: + file:/etc/systemd/system/drover-controller.service",
