@@ -73,6 +73,9 @@ func (s *Session) detail(line string, ipv4 bool) {
 	if m := resetLine.FindStringSubmatch(line); m != nil && !s.Up() {
 		s.Reason = strings.TrimSpace(m[1])
 	}
+	if _, said, ok := strings.Cut(line, "Notification Error Message:"); ok && !s.Up() && overLimit.MatchString(said) {
+		s.Reason = strings.Trim(said, " ().")
+	}
 	if strings.TrimSpace(line) == "Administratively shut down" {
 		s.Reason = "administratively shut down"
 	}

@@ -2,8 +2,34 @@ package bgp
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+
+	"github.com/droverctl/drover/provision/listing"
 )
+
+// overLimit matches how a BIG-IP says that a session was ended for too many prefixes (RFC 4486, subcode 1).
+var overLimit = regexp.MustCompile(`(?i)maximum number of prefixes`)
+
+// cutOff returns one finding, with the fix, for all hosts whose sessions the BIG-IP has ended at its prefix limit.
+func cutOff(want Peering, sessions []Session) []Finding {
+	var hosts []string
+	for _, s := range sessions {
+		if s.Up() || !overLimit.MatchString(s.Reason) {
+			continue
+		}
+		if i := slices.IndexFunc(want.Neighbors, func(n Neighbor) bool { return n.Address == s.Peer }); i >= 0 {
+			hosts = append(hosts, want.Neighbors[i].Name)
+		}
+	}
+	if len(hosts) == 0 {
+		return nil
+	}
+	return []Finding{{Kind: PrefixLimit, Text: fmt.Sprintf(
+		"the BIG-IP cut off %s at its prefix limit: the usual cause are services with externalTrafficPolicy: Local, which are announced individually. "+
+			"It needs the line \"neighbor %s maximum-prefix %d warning-only\". Then enter \"clear ip bgp\" with each host's address there",
+		listing.Short(hosts, 3), want.Group(), want.MaxPrefix())}}
+}
 
 // Crowded returns a finding for each host from which a BIG-IP receives more BGP prefixes than the cluster should
 // need (want.MaxPrefix). sessions are those that the BIG-IP reports.

@@ -28,3 +28,27 @@ func TestCrowded(t *testing.T) {
 		t.Errorf("by hand: %+v", found)
 	}
 }
+
+// Sessions that the BIG-IP ended at its limit are told once, with the fix.
+func TestCutOff(t *testing.T) {
+	const head = "BGP neighbor is 10.90.0.21, remote AS 64512, local AS 64512, internal link\n  BGP state = "
+	const notified = "\n  Last Reset: 00:00:09, due to BGP Notification sent\n  Notification Error Message: "
+	told := func(found []Finding) bool {
+		for _, f := range found {
+			if f.Kind == PrefixLimit {
+				return strings.Contains(f.Text, "cut off kube-node-1 at") && strings.Contains(f.Text, "maximum-prefix 2048 warning-only") && strings.Contains(f.Text, "clear ip bgp")
+			}
+		}
+		return false
+	}
+	for text, want := range map[string]bool{
+		"Idle" + notified + "(Cease/Maximum Number of Prefixes Reached.)":                         true,
+		"Idle" + notified + "(Hold Timer Expired/)":                                               false,
+		"Established, up for 00:00:05" + notified + "(Cease/Maximum Number of Prefixes Reached.)": false,
+	} {
+		sessions, err := ParseNeighbors(head + text)
+		if found := Verify(testPeering(), sessions, nil); err != nil || told(found) != want {
+			t.Errorf("%s: %+v, %v", text, found, err)
+		}
+	}
+}

@@ -22,6 +22,7 @@ const (
 	FewPaths     Kind = "few-paths"     // the service network has fewer next hops than possible
 	Stray        Kind = "stray"         // a route within the cluster's networks that belongs to no host
 	ManyPrefixes Kind = "many-prefixes" // more prefixes than expected; a warning only
+	PrefixLimit  Kind = "prefix-limit"  // the BIG-IP ended sessions at its maximum-prefix
 )
 
 // Finding is a difference between the expected and the actual sessions and routes.
@@ -48,7 +49,7 @@ func Verify(want Peering, sessions []Session, routes []Route) []Finding {
 	v.blocks()
 	v.services()
 	v.orphanedRoutes()
-	return append(v.found, Crowded(want, sessions)...)
+	return slices.Concat(cutOff(want, sessions), v.found, Crowded(want, sessions)) // the cause before its effects
 }
 
 // verifier collects the findings of Verify.

@@ -63,6 +63,7 @@ type neighborTCP struct {
 	Dropped     int    `json:"connectionsDropped"`
 	ResetMsec   int64  `json:"lastResetTimerMsecs"`
 	ResetDueTo  string `json:"lastResetDueTo"`
+	Notified    string `json:"lastNotificationReason"`
 	HostLocal   string `json:"hostLocal"`
 	PortLocal   int    `json:"portLocal"`
 	HostForeign string `json:"hostForeign"`
@@ -198,6 +199,9 @@ func (n neighbor) writeConnection(b *strings.Builder) {
 	}
 	if n.Dropped > 0 {
 		fmt.Fprintf(b, "  Last Reset: %s, due to %s\n", clock(n.ResetMsec), n.ResetDueTo)
+		if n.Notified != "" {
+			fmt.Fprintf(b, "  Notification Error Message: (%s.)\n", n.Notified)
+		}
 	}
 	if n.PortLocal > 0 {
 		fmt.Fprintf(b, "Local host: %s, Local port: %d\n", n.HostLocal, n.PortLocal)
