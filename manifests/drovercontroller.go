@@ -10,6 +10,9 @@ const (
 	ControllerKubeconfig = "/etc/kubernetes/drover-controller.conf"
 	ControllerPort       = 10271 // health and metrics, plain HTTP on 127.0.0.1
 
+	// ControllerProgram is its binary, which is drover's own.
+	ControllerProgram = "/opt/drover/" + ControllerName + "/current/" + ControllerName
+
 	// RenewalLease is the Lease in kube-system by which masters take turns to renew their certificates.
 	RenewalLease = "drover-certificates"
 

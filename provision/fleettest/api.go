@@ -183,6 +183,9 @@ func (a *api) answer(r *http.Request, body []byte) (int, any) {
 	if path[0] == "readyz" {
 		return http.StatusOK, "ok"
 	}
+	if path[len(path)-1] == "endpointslices" {
+		return http.StatusOK, a.dnsEndpoints()
+	}
 	a.mu.Lock()
 	kinds := a.kinds()
 	a.mu.Unlock()

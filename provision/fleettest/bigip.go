@@ -146,7 +146,7 @@ func (b *BigIP) neighbors(config []string) string {
 			state = "Established, up for 00:01:00"
 		}
 		fmt.Fprintf(&out, "BGP neighbor is %s, remote AS 64512, local AS 64512, internal link\n", h.Address)
-		fmt.Fprintf(&out, " Member of peer-group fleet for session parameters\n  BGP state = %s\n  1 accepted prefixes\n\n", state)
+		fmt.Fprintf(&out, " Member of peer-group fleet for session parameters\n  BGP state = %s\n  %d accepted prefixes\n\n", state, 1+h.LocalServices.Load())
 	}
 	return out.String()
 }

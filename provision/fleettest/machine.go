@@ -33,6 +33,8 @@ type Host struct {
 
 	// Swap is the active swap space in KiB. A kubelet does not start with swap.
 	Swap atomic.Int64
+	// LocalServices is the number of Services whose own addresses it announces to the BIG-IPs.
+	LocalServices atomic.Int32
 	// Firewall is what others have done to its rules.
 	Firewall Firewall
 
@@ -58,6 +60,7 @@ type status struct {
 	wiped      atomic.Bool  // it had joined and was reset; its Node still exists
 	notReady   atomic.Bool  // its kubelet reports NotReady
 	heartbeats atomic.Int64 // counts kubelet starts; used as the heartbeat time
+	runsDNS    atomic.Bool  // a CoreDNS pod runs there, which is not so by default: see PlaceDNS
 	late       atomic.Int32 // number of queries that still find no routes to other nodes' pods
 }
 
@@ -114,6 +117,7 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle("journalctl", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("install", install)
 	m.Handle("ip", h.routes)
+	m.Handle(manifests.ControllerProgram, h.askThrough)
 	m.Handle("drover-pull", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("drover-join", h.join)
 	m.Handle("drover-etcd-snapshot", h.snapshot)

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"path"
+	"slices"
 	"strings"
 
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
@@ -74,4 +77,44 @@ func (h *Host) routes(*hosttest.State, hosttest.Call) host.Result {
 		}
 	}
 	return host.Result{Stdout: []byte(text)}
+}
+
+// PlaceDNS puts a CoreDNS pod on the host. Until it is called for any host, the only one runs on the first master.
+func (h *Host) PlaceDNS() { h.runsDNS.Store(true) }
+
+// dnsHosts returns the hosts with a CoreDNS pod.
+func dnsHosts(all []*Host) []*Host {
+	if placed := slices.DeleteFunc(slices.Clone(all), func(h *Host) bool { return !h.runsDNS.Load() }); len(placed) > 0 {
+		return placed
+	}
+	return all[:1]
+}
+
+// dnsEndpoints returns the EndpointSlices of the Service kube-dns.
+func (a *api) dnsEndpoints() object {
+	var endpoints []any
+	for _, h := range dnsHosts(a.fleet.Hosts) {
+		endpoints = append(endpoints, object{"nodeName": h.Name})
+	}
+	return object{"kind": "EndpointSliceList", "apiVersion": "discovery.k8s.io/v1", "items": []any{object{"endpoints": endpoints}}}
+}
+
+// askThrough simulates `drover ask-through` on a master. A node that drops what it should forward still reaches a
+// CoreDNS pod of its own.
+func (h *Host) askThrough(s *hosttest.State, c hosttest.Call) host.Result {
+	if _, installed := s.Files[path.Dir(manifests.ControllerProgram)]; !installed {
+		return host.Result{Exit: 127}
+	}
+	i := slices.IndexFunc(h.fleet.Hosts, func(o *Host) bool { return len(c.Argv) == 4 && o.Address == c.Argv[2] })
+	if i < 0 || c.Argv[1] != "ask-through" {
+		return notSimulated(c)
+	}
+	const sent = 24
+	node, pods, accepted := h.fleet.Hosts[i], dnsHosts(h.fleet.Hosts), sent
+	if node.Firewall.DropsUnseen.Add(-1) >= 0 || node.Firewall.Drops.Load() {
+		if accepted = 0; slices.Contains(pods, node) {
+			accepted = sent / len(pods)
+		}
+	}
+	return host.Result{Stdout: fmt.Appendf(nil, "%d of %d\n", accepted, sent)}
 }

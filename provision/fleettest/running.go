@@ -14,6 +14,8 @@ type Firewall struct {
 	NoProxyRules, NoCalicoRules atomic.Bool
 	// Drops means that iptables' chain FORWARD has the policy DROP.
 	Drops atomic.Bool
+	// DropsUnseen is the number of tests of its forwarding that a rule, which no probe reports, still makes fail.
+	DropsUnseen atomic.Int32
 }
 
 // isWell reports whether the firewall is as a cluster needs it.

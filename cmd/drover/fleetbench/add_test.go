@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/fleettest"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
@@ -28,6 +29,15 @@ func addOne(tb testing.TB, f *fleettest.Fleet) took {
 		ops := slices.DeleteFunc(h.Machine.Ops(), func(op hosttest.Op) bool {
 			return h.Master && (op.Argv[0] == "drover-lock" || op.Argv[0] == "drover-history")
 		})
+		if n == 0 { // it sends requests through the node, once
+			i := slices.IndexFunc(ops, func(op hosttest.Op) bool {
+				return op.Argv[0] == manifests.ControllerProgram && op.Argv[1] == "ask-through"
+			})
+			if i < 0 {
+				tb.Fatalf("%s sent no request through the node", h.Name)
+			}
+			ops = slices.Delete(ops, i, i+1)
+		}
 		most := 1
 		if n == 0 { // it is asked for the keys as well, by which the node joins
 			most = 2

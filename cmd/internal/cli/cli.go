@@ -182,6 +182,7 @@ SSH. You describe the cluster in an inventory: a directory of *.hcl files.`,
 		controllerCommand(a),
 		versionCommand(a),
 		manCommand(a),
+		askThroughCommand(a),
 		helpExitCodes(),
 		helpLogs(),
 	)

@@ -26,8 +26,9 @@ func (b *builder) bigIPs() {
 	// A node announces pod routes only after a first pod has run there. So the check of the sessions waits for a
 	// test pod on each node, and also for the steps that remove hosts (b.Gone).
 	proven := []plan.ID{resource.GateID(gateWorkloads)}
+	forwarding := b.forwardingTest()
 	for _, h := range b.hosts(b.Cluster.KubeNodes) {
-		proven = append(proven, b.add(b.verifyNode(h, b.verifyNeeds(h))).ID)
+		proven = append(proven, b.add(b.verifyNode(h, forwarding, b.verifyNeeds(h))).ID)
 	}
 	for _, f5 := range b.Cluster.BigIPs {
 		if f5.Manage == inventory.ManageManual {

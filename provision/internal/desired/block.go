@@ -50,11 +50,11 @@ func verifyNodeID(h inventory.Host) plan.ID { return plan.NewID(plan.ClusterHost
 
 // verifyNode returns the step that tests a new node's pod network before other pods run there. The step creates
 // a test pod, waits until the pod has an address and responds, and deletes it. It also deletes a test pod left
-// by an interrupted run.
+// by an interrupted run. In an existing cluster, the node must also forward requests to pods on other hosts.
 //
 // The pod makes Calico assign the node a block of pod addresses, without which the node would announce no
 // routes. An existing block does not prove that the node works, because blocks remain after a failed test.
-func (b *builder) verifyNode(h inventory.Host, needs []plan.ID) resource.Step {
+func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs []plan.ID) resource.Step {
 	var proven bool                 // true once this run has verified it
 	_, replaced := b.Former[h.Name] // a new machine takes over the name of a previous one
 	return resource.Step{
@@ -114,7 +114,7 @@ func (b *builder) verifyNode(h inventory.Host, needs []plan.ID) resource.Step {
 			}, w.Waiting)
 			if err == nil && !b.NewCluster() { // in a new cluster, the other pods are not running yet
 				if err = waitForAnswer(ctx, w, pod); err == nil {
-					err = b.includeInServices(ctx, w, h.Name)
+					err = includeInServices(ctx, w, h, forwarding)
 				}
 			}
 			if err != nil && ctx.Err() == nil { // collect the pod's events and logs before it is deleted

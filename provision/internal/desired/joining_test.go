@@ -147,7 +147,7 @@ func TestNodeAfterTheFormer(t *testing.T) {
 		n.has(t, "cluster/node:kube-node-1", gone, true)
 		n.has(t, "kube-node-1/kubelet:join", gone, true)
 	}
-	step := newBuilder(Inputs{Joins: Joins{Former: in.Former}}).verifyNode(inventory.Host{Name: "kube-node-1"}, nil)
+	step := newBuilder(Inputs{Joins: Joins{Former: in.Former}}).verifyNode(inventory.Host{Name: "kube-node-1"}, forwardingTest{}, nil)
 	if state, err := step.ReadState(t.Context(), resource.Observation{}); state != nil || err != nil {
 		t.Errorf("it is proven by %v, %v", state, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -16,13 +17,14 @@ import (
 
 // includeInServices lets a new node announce Service addresses over BGP. The node then receives client
 // connections and forwards them to pods on any node, so this first waits until it has routes to the pods of all
-// other nodes. Routes that the masters also lack are reported but not waited for.
-func (b *builder) includeInServices(ctx context.Context, w resource.Env, name string) error {
+// other nodes, and is seen to forward requests. Routes that the masters also lack are reported but not waited for.
+func includeInServices(ctx context.Context, w resource.Env, h inventory.Host, forwarding forwardingTest) error {
+	name := h.Name
 	var nobodys []string // pod networks to which no master has a route either
 	err := wait.For(ctx, wait.Condition{
 		What: name + " to have routes to the pods on the other nodes", Limit: answerLimit, Every: time.Second,
 		Check: func(ctx context.Context) (err error) {
-			nobodys, err = b.missingRoutes(ctx, w, name)
+			nobodys, err = missingRoutes(ctx, w, name)
 			return err
 		},
 	}, w.Waiting)
@@ -31,6 +33,9 @@ func (b *builder) includeInServices(ctx context.Context, w resource.Env, name st
 	}
 	if len(nobodys) > 0 {
 		w.AddNote(fmt.Sprintf("not verified: neither %s nor a master has a route to %s", name, strings.Join(nobodys, ", ")))
+	}
+	if err := forwarding.run(ctx, w, h); err != nil {
+		return err
 	}
 	api, err := w.Cluster.API(ctx)
 	if err != nil {
@@ -41,7 +46,7 @@ func (b *builder) includeInServices(ctx context.Context, w resource.Env, name st
 
 // missingRoutes returns an error if a node lacks a route to a pod network that a master has. Networks to
 // which no master has a route either are returned in nobodys.
-func (b *builder) missingRoutes(ctx context.Context, w resource.Env, name string) (nobodys []string, err error) {
+func missingRoutes(ctx context.Context, w resource.Env, name string) (nobodys []string, err error) {
 	states, err := w.Cluster.NodeStates(ctx)
 	if err != nil {
 		return nil, err
@@ -62,7 +67,7 @@ func (b *builder) missingRoutes(ctx context.Context, w resource.Env, name string
 				continue
 			}
 			if masters == nil {
-				if masters, err = b.masterRoutes(ctx, w); err != nil {
+				if masters, err = masterRoutes(ctx, w); err != nil {
 					return nil, err
 				}
 			}
@@ -76,7 +81,7 @@ func (b *builder) missingRoutes(ctx context.Context, w resource.Env, name string
 }
 
 // masterRoutes returns the routes of all connected masters.
-func (b *builder) masterRoutes(ctx context.Context, w resource.Env) (map[netip.Prefix]bool, error) {
+func masterRoutes(ctx context.Context, w resource.Env) (map[netip.Prefix]bool, error) {
 	all := map[netip.Prefix]bool{}
 	var errs []error
 	for _, m := range w.Cluster.Masters {
