@@ -34,6 +34,7 @@
 //	problems are reported with a fix                       TestWrongWorlds
 //	startup failures are reported with their cause         TestEvidence
 //	nodes are added and removed without an outage          TestNodesComeAndGo
+//	a node that is added, reset or moved serves clients    TestNodeServesWhenDone
 //	a removed dead node cannot rejoin by itself            TestNodesComeAndGo
 //	Puppet can run drover and supply its inventory         TestPuppet
 //	the tests' own checks fail on a broken cluster         TestChecksCanFail

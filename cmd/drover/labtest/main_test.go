@@ -31,6 +31,7 @@ var (
 	nodesLab   = named("dt-nodes", "10.94.17")
 	harmLab    = named("dt-harm", "10.94.19")
 	oddLab     = named("dt-odd", "10.94.20")
+	servesLab  = named("dt-serves", "10.94.27")
 	puppetLab  = named("dt-puppet", "10.94.18")
 )
 
@@ -48,6 +49,7 @@ var suite = labkit.Suite{
 		nodesLab.Lab,
 		harmLab.Lab,
 		oddLab.Lab,
+		servesLab.Lab,
 		puppetLab.Lab,
 	},
 }
