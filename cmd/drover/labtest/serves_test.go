@@ -47,9 +47,12 @@ func (c *cluster) forwardsNothing(t *testing.T) {
 	c.ssh(t, newcomer, "iptables -P FORWARD DROP; iptables -A FORWARD -i tun0 -j ACCEPT")
 	c.tells(t, "node add --auto-approve "+newcomer, 1, "requests from kube-master-1 through it to the service kube-dns",
 		"a forward chain of its firewall drops them", "accept traffic from and to "+podCIDR)
-	if hops := c.routes(t, "f5-a")[serviceCIDR]; len(hops) != 1 || hops[0] != c.at("kube-node-1") {
-		t.Errorf("service addresses lead to %v", hops)
-	}
+	labkit.Await(t, time.Minute, "service addresses to lead to kube-node-1 alone", func() error {
+		if hops := c.routes(t, "f5-a")[serviceCIDR]; len(hops) != 1 || hops[0] != c.at("kube-node-1") {
+			return fmt.Errorf("they lead to %v", hops)
+		}
+		return nil
+	})
 	c.ssh(t, newcomer, "iptables -A FORWARD -s "+podCIDR+" -j ACCEPT; iptables -A FORWARD -d "+podCIDR+" -j ACCEPT")
 	c.provenBy(t, "node", "add", newcomer)
 	c.serve(t)
