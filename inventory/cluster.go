@@ -189,6 +189,15 @@ func Names(hosts []Host) []string {
 	return names
 }
 
+// DNSAddress returns the address of the cluster's DNS Service: the tenth of the service network, as with kubeadm.
+func (c *Cluster) DNSAddress() netip.Addr {
+	a := c.ServiceCIDR.Masked().Addr()
+	for range 10 {
+		a = a.Next()
+	}
+	return a
+}
+
 // Host returns the host with this name.
 func (c *Cluster) Host(name string) (Host, bool) {
 	return c.first(func(h *Host) bool { return h.Name == name })

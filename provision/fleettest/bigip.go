@@ -29,6 +29,7 @@ func (f *Fleet) AddBigIP(name, address string) *BigIP {
 	f.tb.Helper()
 	b := &BigIP{Name: name, Address: address, Machine: hosttest.New(f.tb, name), fleet: f}
 	b.Machine.Handle("imish", b.imish)
+	b.Machine.HandleScript("# drover connect", b.connect)
 	b.Server = hosttest.Serve(f.tb, b.Machine, hosttest.Config{Keys: []ssh.PublicKey{f.key}, Latency: f.conf.Latency, Tunnel: f.tunnel})
 	f.BigIPs = append(f.BigIPs, b)
 	f.know(b.Server)
@@ -75,6 +76,18 @@ func (b *BigIP) imish(s *hosttest.State, c hosttest.Call) host.Result {
 		return host.Result{Stdout: []byte(b.routes(config))}
 	}
 	return notSimulated(c)
+}
+
+// connect simulates connections to a service address. One fails for each node that has lost kube-proxy's rules.
+func (b *BigIP) connect(*hosttest.State, hosttest.Call) host.Result {
+	const tries = 16
+	failed := 0
+	for _, h := range b.fleet.Hosts {
+		if h.Firewall.NoProxyRules.Load() {
+			failed = min(failed+1, tries)
+		}
+	}
+	return host.Result{Stdout: []byte(strings.Repeat("124\n", failed) + strings.Repeat("0\n", tries-failed))}
 }
 
 // enter returns config with the entered statements applied. The statements of the BGP process are

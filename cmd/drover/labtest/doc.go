@@ -12,6 +12,7 @@
 //	a second apply changes nothing                         TestApplyAgainChangesNothing
 //	drift is reported, and only drift is repaired          TestDrift
 //	drop-ins, lost rules and drop policies are reported    TestDisturbedWhileActive
+//	check names what users notice, and nothing harmless    TestCheckKnowsWhatUsersKnow
 //	a setting restarts only the services that use it       TestMaxPodsRestartsKubeletsOnly
 //	kubelets get serving certificates without a run        TestKubeletsGetServingCertificates
 //	masters renew their certificates without a run         TestMastersRenewTheirCertificates

@@ -73,6 +73,7 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 	}
 	r := c.drover(t, "check")
 	said := regexp.MustCompile(`neighbor \S+`).ReplaceAllString(r.Stdout+r.Stderr, "neighbor NAME")
+	said = strings.ReplaceAll(said, "; fix: `drover apply`", "")
 	lines := strings.Split(strings.TrimSpace(said), "\n")
 	if d := cmp.Diff(want, lines[:len(lines)-1]); r.Code != 2 || d != "" {
 		t.Errorf("exit %d, what it changes (-want +got):\n%s", r.Code, d)

@@ -33,6 +33,7 @@ var (
 	oddLab     = named("dt-odd", "10.94.20")
 	servesLab  = named("dt-serves", "10.94.27")
 	puppetLab  = named("dt-puppet", "10.94.18")
+	truthLab   = named("dt-truth", "10.94.31")
 )
 
 var suite = labkit.Suite{
@@ -51,6 +52,7 @@ var suite = labkit.Suite{
 		oddLab.Lab,
 		servesLab.Lab,
 		puppetLab.Lab,
+		truthLab.Lab,
 	},
 }
 

@@ -25,8 +25,9 @@ by the deadline (--deadline, default 1m). Any other code is an error, which the 
 lines explain. Every code but 0 calls for apply.
 
 check also reads which program each unit runs, whether the rules of kube-proxy and
-Calico are there, and the policies of forward chains. A drop-in or a policy that harms
-the cluster is named with its fix, and apply leaves it alone: see "drover help drift".
+Calico are there, and which policies, routes, links and mounts are in the way of pods.
+BIG-IPs ask a service address. A setting of others that harms the cluster is named
+with its fix, and apply leaves it alone: see "drover help drift".
 It also names kubelets that wait for a certificate, a snapshot of etcd that is much too
 old, and why "kubectl logs" fails on two nodes that it draws anew each time.
 

@@ -32,7 +32,7 @@ func (v View) Check(r provision.CheckReport) error {
 	}
 	lines = append(lines, unreachableLines(r.Unreachable)...)
 	lines = append(lines, r.Faults...)
-	lines = append(lines, differing(r.Plan)...)
+	lines = append(lines, differing(r.Plan, r.Outlooks())...)
 	// Waiting has the lines about pending upgrades, which are always shown.
 	lines = listing.First(lines, maxCheckLines-len(r.Waiting))
 	if pending, all := len(r.Plan.Pending()), len(r.Plan.Changes); pending+len(r.Unreachable)+len(r.Unseen) > 0 {
@@ -71,9 +71,9 @@ func unreachableLines(away map[string]error) (lines []string) {
 	return lines
 }
 
-// differing returns a line per pending change. Equal changes on several hosts share a line. Resources that
-// cannot be observed now (plan.Look) are only counted.
-func differing(p plan.Plan) []string {
+// differing returns a line per pending change, with its fix. Equal changes on several hosts share a line. Resources
+// that cannot be observed now (plan.Look) are only counted.
+func differing(p plan.Plan, outlooks map[plan.ID]string) []string {
 	type same struct {
 		rank  int
 		text  string
@@ -91,10 +91,12 @@ func differing(p plan.Plan) []string {
 		if c.Action != plan.Create {
 			text += ": " + c.Reason
 		}
-		if c.Before["rules"] != "" || strings.Contains(c.Before["active"], ", but ") { // all looks well on the host
-			text += "; fix: `drover apply`"
+		if outlook := outlooks[c.ID]; outlook != "" {
+			text += "; " + outlook
 		}
-		text = withoutDigests(text)
+		if text = withoutDigests(text); !c.Condition { // apply only waits for a condition; other lines have its cause
+			text += fixedByApply
+		}
 		one := index[text]
 		if one == nil {
 			one = &same{rank: rank(c), text: text}
@@ -129,5 +131,16 @@ func rank(c plan.Change) int {
 	return 3
 }
 
-// shortened cuts text after maxReasonLength runes.
-func shortened(text string) string { return listing.Cut(text, maxReasonLength) }
+// fixedByApply ends the line of a difference that drover mends.
+const fixedByApply = fixMark + "`drover apply`"
+
+// fixMark separates what is wrong from what to do.
+const fixMark = "; fix: "
+
+// shortened cuts text after maxReasonLength runes. A fix at its end is cut apart from the rest, so that it is shown.
+func shortened(text string) string {
+	if i := strings.LastIndex(text, fixMark); i >= 0 {
+		return listing.Cut(text[:i], maxReasonLength) + listing.Cut(text[i:], maxReasonLength)
+	}
+	return listing.Cut(text, maxReasonLength)
+}

@@ -60,15 +60,36 @@ func TestACheckTellsTheMostImportantFirst(t *testing.T) {
 			change("n1", "unit:kubelet", plan.Update, "inactive → active"),
 		}},
 	}
+	const fix = "; fix: `drover apply`"
 	const want = `not known: the API could not be asked: refused and refused
 n9 could not be probed: no route
-n1: ~ unit:kubelet: inactive → active
-n1: - file:/etc/b: not wanted
-m1, n1: ~ sysctl:k: it is sha256:…, not sha256:…
-m1: + file:/etc/a
+n1: ~ unit:kubelet: inactive → active` + fix + `
+n1: - file:/etc/b: not wanted` + fix + `
+m1, n1: ~ sysctl:k: it is sha256:…, not sha256:…` + fix + `
+m1: + file:/etc/a` + fix + `
 c: 5 of 6 resources differ from the inventory; 1 host could not be probed; ` + "`drover plan --full` shows all\n"
 	if d := cmp.Diff(want, told(t, r)); d != "" {
 		t.Errorf("-want +got:\n%s", d)
+	}
+}
+
+// What users do not notice yet says what is lost, or will end.
+func TestACheckTellsWhatWillCome(t *testing.T) {
+	unit := func(host, name string, action plan.Action, active, enabled string) plan.Change {
+		c := change(host, "unit:"+name+".service", action, "why")
+		c.Before = plan.State{"active": active, "enabled": enabled}
+		return c
+	}
+	for want, changes := range map[string][]plan.Change{
+		"; redundancy is gone":                                 {unit("m1", "etcd", plan.Update, "failed", "enabled"), unit("m2", "etcd", plan.NoOp, "active", "enabled")},
+		"; certificates will end, as nothing renews them":      {unit("m1", "drover-controller", plan.Update, "inactive", "enabled")},
+		"; it still runs, but will not start at the next boot": {unit("m1", "kubelet", plan.Update, "active", "disabled")},
+		"; it still runs, but may not start again":             {unit("m1", "kubelet", plan.Restart, "active", "enabled")},
+		"": {unit("m1", "kubelet", plan.Update, "inactive", "enabled"), unit("m2", "kubelet", plan.NoOp, "active", "enabled")},
+	} {
+		if got := told(t, provision.CheckReport{Plan: plan.Plan{Changes: changes}}); !strings.Contains(got, ": why"+want+"; fix: ") {
+			t.Errorf("want %q: %s", want, got)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package assess
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
@@ -25,7 +26,11 @@ func (a *assessor) findFaults() {
 		}
 	}
 	for _, text := range order {
-		a.Faults = append(a.Faults, listing.Short(hosts[text], namedHosts)+": "+text)
+		on := hosts[text]
+		if len(on) == 1 {
+			text = strings.ReplaceAll(text, "="+foreign.ThisHost, "="+on[0])
+		}
+		a.Faults = append(a.Faults, listing.Short(on, namedHosts)+": "+text)
 	}
 	a.Warnings = append(a.Warnings, a.Faults...)
 }
@@ -35,7 +40,7 @@ func (a *assessor) findFaults() {
 func (a *assessor) faultsOf(h inventory.Host) (faults []string) {
 	snap := a.State.Probes[h.Name]
 	found := snap.Running.Foreign
-	if len(found.DropIns)+len(found.Chains) == 0 || !a.Scope.Targets[h.Name] || snap.Units[manifests.KubeletUnit].Load != "loaded" {
+	if len(found.DropIns)+len(found.Chains)+len(found.Obstacles) == 0 || !a.Scope.Targets[h.Name] || snap.Units[manifests.KubeletUnit].Load != "loaded" {
 		return nil
 	}
 	if _, waived := a.Cluster.Preflight.Waiver(foreign.DropInCheck, h.Name); !waived {
@@ -43,6 +48,8 @@ func (a *assessor) faultsOf(h inventory.Host) (faults []string) {
 			runs := ""
 			if program := snap.Running.Programs[d.Unit]; program != "" {
 				runs = ", which runs " + program
+			} else if snap.Units[d.Unit].Reload {
+				runs = " from its next start"
 			}
 			faults = append(faults, fmt.Sprintf("%s%s; fix: %s", d.Summary(), runs, d.Fix()))
 		}
@@ -50,6 +57,11 @@ func (a *assessor) faultsOf(h inventory.Host) (faults []string) {
 	if _, waived := a.Cluster.Preflight.Waiver(foreign.ForwardCheck, h.Name); !waived {
 		for _, c := range found.HarmfulChains(a.Cluster, h.Role, snap.Running.Calico.Tool()) {
 			faults = append(faults, fmt.Sprintf("%s; fix: %s", c.Summary(), c.Fix(a.Cluster)))
+		}
+	}
+	for _, f := range found.Faults(a.Cluster) {
+		if _, waived := a.Cluster.Preflight.Waiver(f.Check, h.Name); !waived {
+			faults = append(faults, fmt.Sprintf("%s; fix: %s", f.Summary, f.Fix))
 		}
 	}
 	return faults

@@ -27,7 +27,8 @@ func (a *assessor) findHealthFaults(now time.Time) {
 		faults = append(faults, "etcd raises NOSPACE, so nothing in the cluster can be changed; fix: make room and disarm the alarm, as `drover help trouble` shows")
 	}
 	waiting := WaitingKubelets(a.State, now)
-	faults = slices.Concat(faults, requestFaults(a.Result, waiting, now), logsFaults(a.State, waiting, now), exclusionFaults(a.Result), snapshotFaults(a.Result, now))
+	faults = slices.Concat(faults, requestFaults(a.Result, waiting, now), logsFaults(a.State, waiting, now), a.bigIPFaults(),
+		exclusionFaults(a.Result), snapshotFaults(a.Result, now))
 	a.Faults, a.Warnings = append(a.Faults, faults...), append(a.Warnings, faults...)
 }
 
@@ -53,7 +54,7 @@ func exclusionFaults(r Result) []string {
 	if len(names) == 1 {
 		node = names[0]
 	}
-	return []string{fmt.Sprintf("%s: a label keeps the BIG-IPs from sending requests there; fix: `kubectl label node %s %s-`, or set it in the inventory",
+	return []string{fmt.Sprintf("%s: a label keeps the BIG-IPs from sending requests there, so redundancy is gone; fix: `kubectl label node %s %s-`, or set it in the inventory",
 		listing.Short(names, namedHosts), node, calico.NoServicesLabel)}
 }
 

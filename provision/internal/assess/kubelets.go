@@ -69,7 +69,7 @@ func requestFaults(r Result, waiting []kube.Waiting, now time.Time) (faults []st
 	nodes, requests := map[cause][]string{}, map[cause]int{}
 	for _, w := range waiting {
 		address, listed := addresses[w.Node]
-		if !listed || !isOverdue(w, now) { // a node that the inventory omits is reported as that
+		if !listed || !isOverdue(w, now) && (!w.Serving || controllerRuns(r)) { // a node that the inventory omits is reported as that
 			continue
 		}
 		c := cause{"client", requestCause(r, w, address)}

@@ -100,3 +100,16 @@ func (r *running) values(key ...string) (rest []string, ok bool) {
 	}
 	return nil, false
 }
+
+// ShutDown returns the cluster's peer-group, or the addresses of its hosts, that an administrator has shut down in a
+// BIG-IP's running configuration.
+func ShutDown(text string, p Peering) []string {
+	have := parseRunning(text)
+	var out []string
+	for _, w := range have.block {
+		if len(w) >= 3 && w[0] == "neighbor" && w[2] == "shutdown" && (w[1] == p.Group() || have.groupOf[w[1]] == p.Group()) {
+			out = append(out, w[1])
+		}
+	}
+	return out
+}

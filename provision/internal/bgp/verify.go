@@ -122,7 +122,7 @@ func (v *verifier) services() {
 	case len(r.NextHops) == 0:
 		v.add(NoRoute, "", cidr, "there is no route to the services %s", cidr)
 	case len(hops) < min(able, maxPaths):
-		v.add(FewPaths, "", cidr, "%s goes by way of %d hosts, want %d", cidr, len(hops), min(able, maxPaths))
+		v.add(FewPaths, "", cidr, "%s goes by way of %d hosts, want %d: redundancy is gone", cidr, len(hops), min(able, maxPaths))
 	}
 }
 
@@ -144,7 +144,8 @@ func (v *verifier) announcers(r Route) []netip.Addr {
 }
 
 // orphanedRoutes reports routes within the cluster's networks that belong to no host: of removed hosts, or
-// of single pods. Single service addresses are expected with externalTrafficPolicy: Local.
+// of single pods. Single service addresses are expected with externalTrafficPolicy: Local. A route that is wider than
+// a block takes no traffic from any: Calico announces one where a host has a black hole for unused pod addresses.
 func (v *verifier) orphanedRoutes() {
 	known := map[netip.Prefix]bool{v.want.ServiceCIDR: true}
 	for _, n := range v.want.Neighbors {
@@ -157,7 +158,7 @@ func (v *verifier) orphanedRoutes() {
 		case known[r.Prefix]:
 		case within(r.Prefix, v.want.ServiceCIDR):
 			v.announcers(r)
-		case within(r.Prefix, v.want.PodCIDR):
+		case within(r.Prefix, v.want.PodCIDR) && r.Prefix.Bits() >= v.want.BlockSize:
 			v.add(Stray, "", r.Prefix, "%s goes by way of %s, but no host has this block", r.Prefix, v.names(r.NextHops))
 		}
 	}

@@ -73,7 +73,7 @@ func TestVerify(t *testing.T) {
 		"no services": {func(w *world) { w.routes[3].NextHops = nil }, []string{
 			"no-route 10.101.0.0/16: there is no route to the services 10.101.0.0/16"}},
 		"services by one": {func(w *world) { w.routes[3].NextHops = hop("10.90.0.21", "10.90.0.21") }, []string{
-			"few-paths 10.101.0.0/16: 10.101.0.0/16 goes by way of 1 hosts, want 2"}},
+			"few-paths 10.101.0.0/16: 10.101.0.0/16 goes by way of 1 hosts, want 2: redundancy is gone"}},
 		"services by a master": {func(w *world) { w.routes[3].NextHops = hop("10.90.0.11", "10.90.0.21", "10.90.0.22") }, []string{
 			"wrong-nexthop kube-master-1 10.101.0.0/16: 10.101.0.0/16 goes by way of kube-master-1, which must not announce services"}},
 		"services by a stranger": {func(w *world) { w.routes[4].NextHops = hop("10.90.0.99") }, []string{
@@ -90,6 +90,7 @@ func TestVerify(t *testing.T) {
 		"masters alone": {func(w *world) { w.want.Neighbors, w.routes = w.want.Neighbors[2:], nil }, nil},
 		"a host that is gone": {func(w *world) {
 			w.routes = append(w.routes, Route{prefix("10.100.9.0/26"), hop("10.90.0.29")}, Route{prefix("10.100.0.7/32"), nil})
+			w.routes = append(w.routes, Route{prefix("10.100.0.0/16"), hop("10.90.0.21")}) // a host's black hole for the rest
 		}, []string{
 			"stray 10.100.0.7/32: 10.100.0.7/32 goes by way of no host, but no host has this block",
 			"stray 10.100.9.0/26: 10.100.9.0/26 goes by way of 10.90.0.29, but no host has this block"}},

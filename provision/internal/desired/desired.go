@@ -333,15 +333,6 @@ func (b *builder) shortLifetime() time.Duration {
 	return 0
 }
 
-// dns returns the address of the cluster DNS: by convention the 10th of the service CIDR.
-func (b *builder) dns() netip.Addr {
-	a := b.Cluster.ServiceCIDR.Masked().Addr()
-	for range 10 {
-		a = a.Next()
-	}
-	return a
-}
-
 // service returns the extra flags of a program from the inventory.
 func (b *builder) service(args inventory.Args) manifests.Service {
 	s := manifests.Service{RestrictOOMScore: b.Cluster.Containerd.RestrictOOMScoreAdj}

@@ -34,7 +34,7 @@ type forwardingTest struct {
 }
 
 func (b *builder) forwardingTest() forwardingTest {
-	return forwardingTest{b.Cluster, netip.AddrPortFrom(b.dns(), 53), semaphore.NewWeighted(forwardingAtOnce)}
+	return forwardingTest{b.Cluster, netip.AddrPortFrom(b.Cluster.DNSAddress(), 53), semaphore.NewWeighted(forwardingAtOnce)}
 }
 
 // run waits until h forwards requests. If that cannot be tested, it notifies the operator and returns nil.

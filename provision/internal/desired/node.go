@@ -93,7 +93,7 @@ const minUptime = 5 * time.Second
 // several hosts at once after the first success (RampUp).
 func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	kubelet := manifests.Kubelet{
-		Service: b.service(h.Kubelet.ExtraArgs), ClusterDNS: b.dns(),
+		Service: b.service(h.Kubelet.ExtraArgs), ClusterDNS: b.Cluster.DNSAddress(),
 		CgroupDriver: b.cgroupDriver(), MaxPods: h.Kubelet.MaxPods, Config: manifests.Object(h.Kubelet.Config),
 	}
 	reserved, err := b.reserved(h)

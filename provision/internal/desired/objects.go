@@ -35,7 +35,7 @@ func (b *builder) objects() error {
 	}
 	b.apply(slices.Concat(namespaces, rbac, controller), after)
 	dns, err := manifests.CoreDNS{
-		Image: b.Lock.Image(b.Cluster, artifact.CoreDNSImage(b.Cluster)), Address: b.dns(), Replicas: b.Cluster.CoreDNS.Replicas,
+		Image: b.Lock.Image(b.Cluster, artifact.CoreDNSImage(b.Cluster)), Address: b.Cluster.DNSAddress(), Replicas: b.Cluster.CoreDNS.Replicas,
 	}.Objects()
 	if err != nil {
 		return err

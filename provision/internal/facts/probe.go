@@ -2,8 +2,10 @@ package facts
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +27,8 @@ type Scope struct {
 	Commands []string // programs to look for in PATH
 	// BIRD includes the sessions of BIRD, Calico's BGP daemon.
 	BIRD bool
+	// PodNetwork, if valid, includes the routes, links and mounts that pods need. Units must have kube-proxy.
+	PodNetwork netip.Prefix
 }
 
 // And returns the union of both scopes.
@@ -46,7 +50,7 @@ func Union(scopes ...Scope) Scope {
 		all.Trees, all.Paths = append(all.Trees, s.Trees...), append(all.Paths, s.Paths...)
 		all.Units, all.Sysctls = append(all.Units, s.Units...), append(all.Sysctls, s.Sysctls...)
 		all.Commands, all.BIRD = append(all.Commands, s.Commands...), all.BIRD || s.BIRD
-		all.Digested = append(all.Digested, s.Digested...)
+		all.Digested, all.PodNetwork = append(all.Digested, s.Digested...), cmp.Or(all.PodNetwork, s.PodNetwork)
 	}
 	for _, list := range []*[]string{&all.Trees, &all.Digested, &all.Paths, &all.Units, &all.Sysctls, &all.Commands} {
 		slices.Sort(*list)
@@ -106,7 +110,7 @@ func (p *Prober) script(s Scope) script {
 }
 
 func (s Scope) equal(o Scope) bool {
-	return s.BIRD == o.BIRD && slices.Equal(s.Paths, o.Paths) && slices.Equal(s.Trees, o.Trees) && slices.Equal(s.Digested, o.Digested) &&
+	return s.BIRD == o.BIRD && s.PodNetwork == o.PodNetwork && slices.Equal(s.Paths, o.Paths) && slices.Equal(s.Trees, o.Trees) && slices.Equal(s.Digested, o.Digested) &&
 		slices.Equal(s.Units, o.Units) && slices.Equal(s.Sysctls, o.Sysctls) && slices.Equal(s.Commands, o.Commands)
 }
 

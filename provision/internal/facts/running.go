@@ -37,18 +37,23 @@ func (r Rules) Tool() string {
 
 // running returns the script of the section "running". It needs $units from the section "units".
 func (s Scope) running() string {
-	if slices.Contains(s.Units, manifests.KubeProxyUnit) {
-		return "( set +e; root=\n" + programs + foreign.Script(true) + FindFelix + rules + ") </dev/null 2>/dev/null"
+	firewall := slices.Contains(s.Units, manifests.KubeProxyUnit)
+	script := programs + foreign.Script(firewall)
+	if firewall {
+		script += FindFelix + rules
 	}
-	return "( set +e; root=\n" + programs + foreign.Script(false) + ") </dev/null 2>/dev/null"
+	if firewall && s.PodNetwork.IsValid() {
+		script += foreign.ObstacleScript(s.PodNetwork)
+	}
+	return "( set +e; root=\n" + script + ") </dev/null 2>/dev/null"
 }
 
-// programs prints the active units whose main process is not the current program in /opt/drover, and sets $proxy to
-// the PID of kube-proxy. It starts no process if all are. A file that was replaced under its own name is not
-// printed: the probe of the file tells whether it is intact.
+// programs prints the active units whose main process is not the current program in /opt/drover, and sets $proxy,
+// $etcd and $containerd to the PIDs of those units. It starts no process if all are. A file that was replaced under
+// its own name is not printed: the probe of the file tells whether it is intact.
 const programs = `gap='
 
-'; rest=$units$gap proxy=
+'; rest=$units$gap proxy= etcd= containerd=
 while [ "$rest" ]; do
 id= pid=0 state=
 for w in ${rest%%"$gap"*}; do
@@ -57,7 +62,7 @@ done
 rest=${rest#*"$gap"}
 n=${id%.service}
 [ "$state" = active ] && [ "$pid" != 0 ] && for f in "$root/opt/drover/$n/current/$n" "$root/opt/drover/$n/current/bin/$n"; do
-[ "$n" = kube-proxy ] && proxy=$pid
+case $n in kube-proxy) proxy=$pid ;; etcd) etcd=$pid ;; containerd) containerd=$pid ;; esac
 [ -f "$f" ] && ! [ "$root/proc/$pid/exe" -ef "$f" ] && is=$(readlink "$root/proc/$pid/exe") && f=$(readlink -f "$f") || continue
 [ "${is% (deleted)}" = "$f" ] || printf '%s\n' "program $id $is"
 done

@@ -3,6 +3,7 @@ package facts
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,7 +26,7 @@ const (
 	replacing     = "[Service]\nExecStart=\nExecStart=/bin/sleep 9\n"
 	// As systemd prints them: MainPID comes before Id, and a scope has none.
 	shownUnits = "Id=init.scope\nActiveState=active\n\nMainPID=7\nId=kube-proxy.service\nActiveState=active\n\n" +
-		"MainPID=8\nId=kubelet.service\nActiveState=active\n\nId=init.scope\nActiveState=active"
+		"MainPID=6\nId=containerd.service\nActiveState=active\n\nMainPID=8\nId=kubelet.service\nActiveState=active\n\nId=init.scope\nActiveState=active"
 )
 
 // startedAt returns /proc/PID/stat of a process that started so many hundredths of a second after the boot.
@@ -49,10 +50,10 @@ func wellMachine() machine {
 }
 
 // running returns the lines of the probe's section "running" on the machine, joined by "; ".
-func (m machine) running(t *testing.T) string {
+func (m machine) running(t *testing.T, pods netip.Prefix) string {
 	t.Helper()
 	root := t.TempDir()
-	for _, program := range []string{"cat", "grep", "readlink", "timeout", "tr"} {
+	for _, program := range []string{"cat", "find", "grep", "readlink", "timeout", "tr"} {
 		found, err := exec.LookPath(program)
 		if err != nil {
 			t.Skip(err)
@@ -71,7 +72,7 @@ func (m machine) running(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	script := Scope{Units: []string{manifests.KubeProxyUnit}}.running()
+	script := Scope{Units: []string{manifests.KubeProxyUnit}, PodNetwork: pods}.running()
 	sh := exec.CommandContext(t.Context(), "sh", "-c", strings.NewReplacer("root=\n", "root="+root+"\n", ":/usr/sbin:/sbin", "").Replace(script)+"; :")
 	sh.Env = []string{"PATH=" + root + "/bin", "units=" + shownUnits}
 	out, err := sh.CombinedOutput()
@@ -130,8 +131,53 @@ func TestWhatAHostRuns(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := wellMachine()
 			maps.Copy(m, test.changes)
-			if got := m.running(t); got != test.want {
+			if got := m.running(t, netip.Prefix{}); got != test.want {
 				t.Errorf("got  %q\nwant %q", got, test.want)
+			}
+		})
+	}
+}
+
+func TestObstaclesOfPods(t *testing.T) {
+	const (
+		routes = "answers/ip-10.100.0.0_16"
+		own    = "10.100.1.7 dev cali12 scope link \nblackhole 10.100.1.0/26 proto bird \n10.100.2.0/26 via 10.0.0.2 dev eth0 proto bird \n" +
+			"10.100.3.0/26 via 10.0.0.3 dev eth0 proto bird \n10.100.4.0/26 via 10.100.4.0 dev vxlan.calico onlink \n"
+		links      = "cali12@if3 UP ee:ee <BROADCAST,MULTICAST,UP,LOWER_UP>\nother@if4 DOWN ee:ee <BROADCAST,MULTICAST>\n"
+		forwarding = "proc/sys/net/ipv4/conf/eth0/forwarding"
+		database   = "io.containerd.metadata.v1.bolt/meta.db"
+	)
+	for name, test := range map[string]struct {
+		changes machine
+		want    string
+	}{
+		"well":               {nil, ""},
+		"no ip":              {machine{"bin/ip": ""}, ""},
+		"a route":            {machine{routes: own + "blackhole 10.100.2.5 \n"}, "route blackhole 10.100.2.5"},
+		"a rule":             {machine{"answers/ip-show": "0:\tfrom all lookup local\n9:\tfrom all to 10.100.0.0/16 prohibit\n"}, "rule 9:\tfrom all to 10.100.0.0/16 prohibit"},
+		"a link's sysctl":    {machine{forwarding: "0"}, "forwarding eth0"},
+		"the host's sysctl":  {machine{forwarding: "0\n", "proc/sys/net/ipv4/ip_forward": "0\n"}, ""},
+		"a link":             {machine{"answers/ip-veth": links + "cali34@if5 DOWN ee:ee <BROADCAST,MULTICAST>\n"}, "link cali34"},
+		"a new pod's link":   {machine{"answers/ip-veth": "cali34@if5 DOWN ee:ee <BROADCAST>\n", "bin/sleep": "#!/bin/sh\n: >\"${0%/bin/*}/answers/ip-veth\"\n"}, ""},
+		"a hidden database":  {machine{"proc/6/fd/8": "->../../../disk/" + database, "disk/" + database: "data"}, "hidden containerd"},
+		"a deleted database": {machine{"proc/6/fd/8": "->/var/lib/containerd/" + database + " (deleted)"}, ""},
+		"a lost plugin":      {machine{"opt/cni/bin/calico": ""}, "cni /opt/cni/bin/calico"},
+		"before Calico runs": {machine{"opt/cni/bin/calico": "", "proc/9/comm": ""}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := wellMachine()
+			maps.Copy(m, machine{
+				"bin/ip":    "#!/bin/sh\nfor a; do :; done\ncat \"${0%/bin/*}/answers/ip-$(echo \"$a\" | tr / _)\"\n",
+				"bin/sleep": "#!/bin/sh\n", routes: own, "answers/ip-veth": links, forwarding: "1\n", "proc/sys/net/ipv4/ip_forward": "1\n",
+				"opt/drover/containerd/current/bin/containerd": "program", "proc/6/exe": "->../../opt/drover/containerd/current/bin/containerd",
+				"var/lib/containerd/" + database: "data", "proc/6/fd/8": "->../../../var/lib/containerd/" + database,
+				"etc/cni/net.d/10-calico.conflist": "{}", "etc/cni/net.d/calico-kubeconfig": "{}", "var/lib/calico/nodename": "n",
+				"opt/cni/bin/calico": "program", "opt/cni/bin/calico-ipam": "program",
+			})
+			maps.Copy(m, test.changes)
+			want := strings.TrimSuffix("proxy nft; calico nft; obstacle "+test.want, "; obstacle ")
+			if got := m.running(t, netip.MustParsePrefix("10.100.0.0/16")); got != want {
+				t.Errorf("got  %q\nwant %q", got, want)
 			}
 		})
 	}

@@ -31,6 +31,8 @@ type Snapshot struct {
 	BIRD string
 	// Running tells of other programs under the units, and of the firewall.
 	Running Running
+	// Service tells how a BIG-IP's connections to a service address went. It is zero if none were tried.
+	Service Connections
 }
 
 // File has the properties of a file.

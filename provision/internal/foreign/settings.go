@@ -19,6 +19,8 @@ const (
 type Settings struct {
 	DropIns []DropIn `json:"drop_ins,omitempty"`
 	Chains  []Chain  `json:"dropping_chains,omitempty"`
+	// Obstacles are the lines of ObstacleScript. Faults tells which of them harm.
+	Obstacles []string `json:"-"`
 }
 
 // DropIn is a systemd drop-in that replaces ExecStart.
@@ -42,6 +44,8 @@ func (s *Settings) Add(line string) {
 		if unit, path, ok := strings.Cut(strings.Clone(rest), " "); ok {
 			s.DropIns = append(s.DropIns, DropIn{unit, path})
 		}
+	case "obstacle":
+		s.Obstacles = append(s.Obstacles, strings.Clone(rest))
 	case "drops":
 		if w := strings.Fields(strings.Clone(rest)); len(w) == 4 {
 			s.Chains = append(s.Chains, Chain{w[0], w[1], w[2], w[3]})

@@ -43,8 +43,8 @@ type Request struct {
 	// Inspect tolerates hosts whose membership file names another cluster or host: they are left out when the cluster
 	// is identified.
 	Inspect bool
-	// Health also reads what only `drover check` and `drover status` report: API.Kubelets, Etcd.Full, and
-	// the snapshots of etcd in the probes of masters.
+	// Health also reads what only `drover check` and `drover status` report: API.Kubelets, Etcd.Full,
+	// the snapshots of etcd in the probes of masters, and Service in those of BIG-IPs.
 	Health bool
 	// Widens reports whether, given this state, the caller will call Collect again with more hosts. The pods are then
 	// not listed in this call. It may be nil.
@@ -91,7 +91,9 @@ func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 	}
 	c.State.Access = c.access()
 	if c.Phase == identity.Existing {
+		record := c.askServices(ctx)
 		c.askCluster(ctx)
+		record()
 	}
 	if ctx.Err() != nil { // the cancellation may have left the state incomplete
 		return nil, c.interrupted(ctx)
