@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
@@ -52,13 +53,13 @@ first=$(down)
 [ "$first" ] && sleep 1 && for l in $(down); do case $first in *" $l "*) echo "obstacle link $l" ;; esac; done
 `
 
-// mounts prints the directories that must be writable and are not, with their mount points, and the data directories
-// in which a running program's database no longer is: something was mounted over it, or its disk was unmounted. A
-// database that was deleted or replaced, as by a defragmentation, is not printed.
+// mounts prints the directories that must be writable and are not, with the options that undo that and their
+// mount points. It also prints the data directories in which a running program's database no longer is: something was
+// mounted over it, or its disk was unmounted. A database that was deleted or replaced, as by a defragmentation, is not.
 const mounts = `for d in /var/lib/etcd /var/lib/containerd /var/lib/kubelet /var/log/pods; do
-[ -d "$root$d" ] && ! [ -w "$root$d" ] && case ,$(ask findmnt -no OPTIONS -T "$root$d" | tail -n 1), in
-*,ro,*) echo "obstacle read-only $d $(ask stat -c %m "$root$d/.")" ;;
-esac
+[ -d "$root$d" ] && ! [ -w "$root$d" ] && ask findmnt -rno FS-OPTIONS,VFS-OPTIONS,TARGET -T "$root$d" | tail -n 1 | while read -r fs vfs at; do
+case "$fs, $vfs," in ro,*) echo "obstacle read-only $d remount,rw $at" ;; *' ro,'*) echo "obstacle read-only $d remount,bind,rw $at" ;; esac
+done
 done
 hidden() {
 [ "$2" ] || return 0
@@ -112,8 +113,11 @@ func fault(c *inventory.Cluster, kind string, w []string) Fault {
 	case "link":
 		return Fault{"", "the link " + w[0] + " is down, so its pod cannot be reached", "run `ip link set " + host.Quote(w[0]) + " up`"}
 	case "read-only":
+		if len(w) != 3 {
+			break
+		}
 		return Fault{"read-only", w[0] + " is read-only, so writes there fail",
-			"look for disk errors in the kernel's log; if there are none, run `mount -o remount,rw " + host.Quote(w[len(w)-1]) + "`"}
+			"look for disk errors in the kernel's log; if there are none, run `mount -o " + host.Quote(w[1]) + " " + host.Quote(w[2]) + "`"}
 	case "hidden":
 		return Fault{"", fmt.Sprintf("the database of %s is no longer in /var/lib/%[1]s, so it will start without its data", w[0]),
 			fmt.Sprintf("mount its disk again or, if something was mounted over it, run `umount /var/lib/%s`", w[0])}
@@ -149,8 +153,10 @@ func routeFault(c *inventory.Cluster, w []string) Fault {
 	case table != "" || to.Bits() < c.Calico.BlockSize || to.Bits() == c.Calico.BlockSize && after("metric") != "":
 	default:
 		route := strings.TrimSpace(kind + " " + dest)
-		if via := after("via"); via != "" {
-			route += " via " + via
+		for _, key := range []string{"via", "dev", "metric"} { // without them, ip may delete Calico's route instead
+			if value := after(key); value != "" {
+				route += " " + key + " " + host.Quote(value)
+			}
 		}
 		return Fault{overlapCheck, fmt.Sprintf("the route %s is not Calico's, so pods at these addresses cannot be reached", route), "run `ip route del " + route + "`"}
 	}
@@ -170,8 +176,13 @@ func ruleFault(c *inventory.Cluster, w []string) Fault {
 	if !ofPods(w[len(w)-2]) || len(w) == 6 && w[2] != "all" {
 		return Fault{}
 	}
-	return Fault{overlapCheck, fmt.Sprintf("the routing rule %q refuses pods' traffic", strings.Join(w[1:], " ")),
-		"run `ip rule del pref " + strings.TrimSuffix(w[0], ":") + "`"}
+	const mainTable = 32766 // the priority of the rule that finds Calico's routes
+	priority, err := strconv.Atoi(strings.TrimSuffix(w[0], ":"))
+	if err != nil || priority >= mainTable {
+		return Fault{}
+	}
+	rule := strings.Join(w[1:], " ")
+	return Fault{overlapCheck, fmt.Sprintf("the routing rule %q refuses pods' traffic", rule), fmt.Sprintf("run `ip rule del pref %d %s`", priority, rule)}
 }
 
 // prefix parses a network as ip prints it: a single address has no length.
