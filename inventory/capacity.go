@@ -77,20 +77,18 @@ func capacityIDs() []string {
 	return ids
 }
 
-func (c *Cluster) hostNames() []string {
-	var names []string
-	for _, h := range c.Hosts() {
-		names = append(names, h.Name)
+// machineNames returns the names of the hosts and BIG-IPs.
+func (c *Cluster) machineNames() []string {
+	names := Names(c.Hosts())
+	for _, f5 := range c.BigIPs {
+		names = append(names, f5.Name)
 	}
 	return names
 }
 
 // capacityNames returns the names that a capacity check can refer to: hosts, BIG-IPs and workloads.
 func (c *Cluster) capacityNames() []string {
-	names := c.hostNames()
-	for _, f5 := range c.BigIPs {
-		names = append(names, f5.Name)
-	}
+	names := c.machineNames()
 	for _, w := range c.Capacity.Workloads {
 		names = append(names, w.Name)
 	}

@@ -112,7 +112,7 @@ func (d validator) checkReflectors(c *Cluster) {
 			Fix:     `remove them, or write topology = "route_reflectors"`,
 		})
 	}
-	hosts := c.hostNames()
+	hosts := Names(c.Hosts())
 	for i, name := range c.Calico.RouteReflectors {
 		if near := nearest(name, hosts); !slices.Contains(hosts, name) && (near != "" || !d.incomplete) {
 			d.report(diag.Problem{

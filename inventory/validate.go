@@ -22,7 +22,7 @@ func (d validator) validate() {
 	d.checkBlockSize(c)
 	d.checkPinned(c) // cluster.masters against the kube_master blocks
 	d.checkReflectors(c)
-	d.checkWaivers(c.Preflight.Waivers, PreflightChecks, c.hostNames())
+	d.checkWaivers(c.Preflight.Waivers, PreflightChecks, c.machineNames())
 	d.checkWaivers(c.Capacity.Waivers, capacityIDs(), c.capacityNames())
 	d.checkThresholds(c.Capacity.Thresholds)
 	if !d.incomplete { // all of the inventory could be read
