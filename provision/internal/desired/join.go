@@ -211,13 +211,14 @@ func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, j
 func joinID(h inventory.Host) plan.ID { return plan.NewID(h.Name, "kubelet", "join") }
 
 // joinScript links the credentials to the names that the kubelet reads. The client certificate
-// comes last, because it marks the host as joined. A running kubelet is restarted to read them. A
-// bootstrap kubeconfig of an older join is deleted.
+// comes last, because it marks the host as joined. A running kubelet is restarted to read them, and so is
+// kube-proxy, which may not be installed yet. A bootstrap kubeconfig of an older join is deleted.
 const joinScript = `: drover-join; set -e
 ln -sfn "$3" "$5"
 ln -sfn "$4" "$6"
 rm -f -- "$2"
-systemctl try-restart "$1"`
+systemctl try-restart "$1"
+systemctl try-restart ` + manifests.KubeProxyUnit + ` 2>/dev/null || :`
 
 // joinLimit is how long a kubelet may take to start.
 const joinLimit = 3 * time.Minute
