@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,6 +69,9 @@ func Ask(ctx context.Context, node netip.Addr, service netip.AddrPort) (accepted
 
 // neighbor returns this host's address towards a node, and the node's link-layer address.
 func neighbor(ctx context.Context, node netip.Addr) (netip.Addr, *unix.SockaddrLinklayer, error) {
+	if !isLocal(node) { // no answer would come, and many nodes may wait for their turn
+		return netip.Addr{}, nil, fmt.Errorf("%s is not on a network of this host", node)
+	}
 	// Any packet makes the kernel resolve the address. Port 9 is that of the discard service.
 	conn, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(node, 9)))
 	if err != nil {
@@ -98,6 +102,15 @@ func neighbor(ctx context.Context, node netip.Addr) (netip.Addr, *unix.SockaddrL
 		return own.Addr(), link, nil
 	}
 	return netip.Addr{}, nil, errors.Join(ctx.Err(), fmt.Errorf("%s is not on a network of this host", node))
+}
+
+// isLocal reports whether an address is in a network of this host, or whether that cannot be read.
+func isLocal(node netip.Addr) bool {
+	own, err := net.InterfaceAddrs()
+	return err != nil || slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.Contains(node.AsSlice())
+	})
 }
 
 // resolved returns the Ethernet address and the device of a node in the kernel's ARP table, or nil. The columns are
