@@ -2,10 +2,8 @@ package assess
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/versions"
@@ -66,7 +64,7 @@ func (r Result) RequireAPI() error {
 	case r.State.Phase != identity.Existing:
 		return errors.New("there is no cluster yet: `drover apply` makes it")
 	case r.State.API.Err != nil: // the cause is reported in a warning
-		return fmt.Errorf("nothing is done to nodes while the cluster's API cannot be asked: %w", cluster.ErrNoCluster)
+		return errors.New("nothing is done to nodes while the cluster's API cannot be asked: `drover status` tells why")
 	}
 	return nil
 }
