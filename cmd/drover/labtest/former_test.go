@@ -1,11 +1,8 @@
 package labtest
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -44,40 +41,38 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 		return all
 	}
 	before := starts()
-	const both = "kube-master-1, kube-node-1: "
-	want := []string{
-		both + "~ unit:kube-proxy.service: inputs differ",
-		"f5-a: ~ bgp:neighbors: configuration: missing: " + fmt.Sprintf("ip prefix-list drover-%[1]s seq 5 permit %[2]s le 26, ip prefix-list drover-%[1]s seq 10 permit %[3]s le 32, ", c.Name, podCIDR, serviceCIDR) +
-			"neighbor NAME maximum-prefix 2048 warning-only, neighbor NAME ...", // and its description and the list
-		both + "- file:/etc/kubernetes/pki/kube-proxy.key: no longer wanted",
-		both + "- file:/etc/kubernetes/pki/kube-proxy.crt: no longer wanted",
-		both + "~ file:/etc/kubernetes/kube-proxy.conf: content differs",
-		both + "~ fact:drover: state differs",
-		"cluster: + object:ClusterRoleBinding drover:node-proxier",
-		"kube-master-1: + file:/etc/kubernetes/drover-controller.conf",
-		"kube-master-1: + program:drover-controller",
-		"kube-master-1: + file:/etc/systemd/system/drover-controller.service",
-		"kube-master-1: + certificate:drover-controller",
-		"kube-master-1: + unit:drover-controller.service",
-		"cluster: + addresses:hosts",
-		"cluster: + object:ClusterRole drover:controller:kubelet-serving",
-		"cluster: + object:ClusterRoleBinding drover:controller:kubelet-serving",
-		"cluster: + object:Role kube-system/drover:controller",
-		"cluster: + object:RoleBinding kube-system/drover:controller",
-		"cluster: + object:Role default/drover:controller",
-		"cluster: + object:RoleBinding default/drover:controller",
-		"cluster: + object:Secret kube-system/drover-bgp-mesh",
-		"cluster: + object:Role kube-system/drover-bgp",
-		"cluster: + object:RoleBinding kube-system/drover-bgp",
-		"kube-master-1: + file:/var/lib/drover/versions.drover",
+	want := map[string]string{"f5-a/bgp:neighbors": "update"} // its prefix list, limit and description
+	for _, h := range c.hosts() {
+		for what, action := range map[string]string{
+			"unit:kube-proxy.service": "update", "file:/etc/kubernetes/kube-proxy.conf": "update", "fact:drover": "update",
+			"file:/etc/kubernetes/pki/kube-proxy.key": "delete", "file:/etc/kubernetes/pki/kube-proxy.crt": "delete",
+		} {
+			want[h+"/"+what] = action
+		}
 	}
-	r := c.drover(t, "check")
-	said := regexp.MustCompile(`neighbor \S+`).ReplaceAllString(r.Stdout+r.Stderr, "neighbor NAME")
-	said = strings.ReplaceAll(said, "; fix: `drover apply`", "")
-	lines := strings.Split(strings.TrimSpace(said), "\n")
-	if d := cmp.Diff(want, lines[:len(lines)-1]); r.Code != 2 || d != "" {
-		t.Errorf("exit %d, what it changes (-want +got):\n%s", r.Code, d)
+	for _, id := range []string{
+		"cluster/object:ClusterRoleBinding drover:node-proxier",
+		"kube-master-1/file:/etc/kubernetes/drover-controller.conf",
+		"kube-master-1/program:drover-controller",
+		"kube-master-1/file:/etc/systemd/system/drover-controller.service",
+		"kube-master-1/certificate:drover-controller",
+		"kube-master-1/unit:drover-controller.service",
+		"cluster/addresses:hosts",
+		"cluster/object:ClusterRole drover:controller:kubelet-serving",
+		"cluster/object:ClusterRoleBinding drover:controller:kubelet-serving",
+		"cluster/object:Role kube-system/drover:controller",
+		"cluster/object:RoleBinding kube-system/drover:controller",
+		"cluster/object:Role default/drover:controller",
+		"cluster/object:RoleBinding default/drover:controller",
+		"cluster/object:Secret kube-system/drover-bgp-mesh",
+		"cluster/object:Role kube-system/drover-bgp",
+		"cluster/object:RoleBinding kube-system/drover-bgp",
+		"kube-master-1/file:/var/lib/drover/versions.drover",
+	} {
+		want[id] = "create"
 	}
+	c.tells(t, "check", 2)
+	c.expectPlan(t, want)
 	c.apply(t)
 	c.inSync(t)
 	for _, h := range c.hosts() {

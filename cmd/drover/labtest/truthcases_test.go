@@ -87,7 +87,7 @@ func (s scene) ofPrograms() []breakage {
 	const replace = `mkdir -p $(dirname ` + dropIn + `); printf '[Service]\nType=simple\nWatchdogSec=0\nExecStart=\nExecStart=/usr/bin/sleep 1000\n' >` + dropIn
 	return []breakage{
 		{name: "a kubelet is stopped", do: s.on(s.node, "systemctl stop kubelet"), seenBy: s.logs, says: says(s.node, "unit:kubelet.service")},
-		{name: "containerd is stopped", do: s.on(s.node, "systemctl stop containerd"), seenBy: s.logs, says: says(s.node, "unit:containerd.service")},
+		{name: "containerd is stopped", do: s.on(s.node, "systemctl stop containerd"), seenBy: s.newPod, says: says(s.node, "unit:containerd.service")},
 		{name: "the scheduler is stopped", do: s.on(truthMaster, "systemctl stop kube-scheduler"), seenBy: s.newPod, says: says("unit:kube-scheduler.service")},
 		{name: "a kubelet is disabled", do: s.on(s.node, "systemctl --quiet disable kubelet"), says: says(s.node, "unit:kubelet.service")},
 		{name: "the link to runc is deleted", do: s.on(s.node, "rm /opt/drover/runc/current"), seenBy: s.newPod, says: says(s.node, "artifact:runc")},
@@ -113,17 +113,27 @@ func (s scene) ofCertificates() []breakage {
 			seenBy: s.logs, says: says(s.node, "no serving certificate"),
 		},
 		{name: "the scheduler's certificate is deleted", do: s.on(truthMaster, "rm /etc/kubernetes/pki/scheduler.crt"), says: says("unit:kube-scheduler.service")},
-		{name: "the API server's right to read logs is deleted", do: s.byKubectl("delete clusterrolebinding drover:kubelet-api-admin"), seenBy: s.logs, says: says("+ object:ClusterRoleBinding drover:kubelet-api-admin")},
+		{
+			name: "the API server's right to read logs is deleted",
+			do: func(t *testing.T) {
+				s.kubectl(t, "delete", "clusterrolebinding", "drover:kubelet-api-admin")
+				s.ssh(t, s.node, "systemctl restart kubelet") // it remembers the right for five minutes
+			},
+			seenBy: s.logs, says: says("+ object:ClusterRoleBinding drover:kubelet-api-admin"),
+		},
 	}
 }
 
 func (s scene) ofBigIPs() []breakage {
 	const label = "node.kubernetes.io/exclude-from-external-load-balancers"
-	neighbor := "neighbor " + s.at(s.node)
+	neighbor, route := "neighbor "+s.at(s.node), "ip route "+serviceCIDR+" "+s.Net+".99"
 	return []breakage{
 		{name: "a neighbor is removed", do: s.inBGP("no " + neighbor + " peer-group " + s.Name), seenBy: s.clients, says: says(s.f5, "bgp:neighbors", neighbor)},
 		{name: "a neighbor is shut down", do: s.inBGP(neighbor + " shutdown"), seenBy: s.clients, says: says(s.f5, neighbor+" shutdown")},
-		{name: "the prefix list denies", do: s.onBigIP("ip prefix-list drover-" + s.Name + " seq 1 deny " + serviceCIDR), seenBy: s.clients, says: says(s.f5, "bgp:neighbors", "seq 1")},
+		{
+			name: "a static route leads service addresses nowhere", do: s.onBigIP(route),
+			seenBy: s.clients, says: says(s.f5+": 16 of 16 connections", "remove the route"), byHand: s.onBigIP("no " + route),
+		},
 		{name: "a node announces no services", do: s.byKubectl("label node " + s.node + " " + label + "=true"), says: says(s.node, "a label keeps")},
 	}
 }

@@ -26,8 +26,8 @@ func cutOff(want Peering, sessions []Session) []Finding {
 		return nil
 	}
 	return []Finding{{Kind: PrefixLimit, Text: fmt.Sprintf(
-		"the BIG-IP cut off %s at its prefix limit: the usual cause are services with externalTrafficPolicy: Local, which are announced individually. "+
-			"It needs the line \"neighbor %s maximum-prefix %d warning-only\". Then enter \"clear ip bgp\" with each host's address there",
+		"the BIG-IP cut off %s at its prefix limit: the usual cause are services with externalTrafficPolicy: Local, which are announced individually; "+
+			"fix: it needs the line \"neighbor %s maximum-prefix %d warning-only\". Then enter \"clear ip bgp\" with each host's address there",
 		listing.Short(hosts, 3), want.Group(), want.MaxPrefix())}}
 }
 
