@@ -96,7 +96,7 @@ type breakage struct {
 }
 
 // notYet are the words by which check says that nobody notices something yet.
-var notYet = regexp.MustCompile(`redundancy is gone|will end|still runs, but|from its next start|will start without`)
+var notYet = regexp.MustCompile(`redundancy is gone|will end|still runs, but|from the next boot|will start without`)
 
 // endure disturbs the cluster, has check name that, and does what check says.
 func (s scene) endure(t *testing.T, d breakage) {

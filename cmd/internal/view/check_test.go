@@ -122,7 +122,7 @@ func TestACheckTellsOfALiveRun(t *testing.T) {
 		t.Errorf("the same inventory: %q", got)
 	}
 	r.Same = false
-	if got := told(t, r); !strings.HasPrefix(got, "m1: + file:a\n") || !strings.HasSuffix(got, "\nc: this may change, as "+who+", of another inventory\n") {
+	if got := told(t, r); !strings.HasPrefix(got, "m1: + file:a; fix: `drover apply`\n") || !strings.HasSuffix(got, "\nc: this may change, as "+who+", of another inventory\n") {
 		t.Errorf("another inventory: %q", got)
 	}
 }

@@ -45,11 +45,9 @@ func (a *assessor) faultsOf(h inventory.Host) (faults []string) {
 	}
 	if _, waived := a.Cluster.Preflight.Waiver(foreign.DropInCheck, h.Name); !waived {
 		for _, d := range found.HarmfulDropIns(a.Cluster, h.Role) {
-			runs := ""
+			runs := ", at the latest from the next boot"
 			if program := snap.Running.Programs[d.Unit]; program != "" {
 				runs = ", which runs " + program
-			} else if snap.Units[d.Unit].Reload {
-				runs = " from its next start"
 			}
 			faults = append(faults, fmt.Sprintf("%s%s; fix: %s", d.Summary(), runs, d.Fix()))
 		}

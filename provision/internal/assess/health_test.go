@@ -33,7 +33,7 @@ func TestSnapshotsLabelsAndAlarms(t *testing.T) {
 		"no controller":    {change: func(a *assessor) { stale(a); clear(a.State.Probes["m1"].Units) }},
 		"a master is away": {change: func(a *assessor) { stale(a); a.Unreachable = map[string]error{"m1": errors.New("off")} }},
 
-		"a label":        {labeled, []string{"n1: a label keeps the BIG-IPs from sending requests there; fix: `kubectl label node n1 node.kubernetes.io/"}},
+		"a label":        {labeled, []string{"n1: a label keeps the BIG-IPs from sending requests there, so redundancy is gone; fix: `kubectl label node n1 node.kubernetes.io/"}},
 		"in maintenance": {change: func(a *assessor) { labeled(a); a.State.API.Nodes[1].Cordoned = true }},
 		"in the inventory": {change: func(a *assessor) {
 			labeled(a)

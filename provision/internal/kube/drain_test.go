@@ -322,10 +322,10 @@ func TestCordonAndExclude(t *testing.T) {
 	// An exclusion made by others stays.
 	must(c.patchUse(t.Context(), "use", map[string]any{"metadata": map[string]any{"labels": map[string]any{corev1.LabelNodeExcludeBalancers: "true"}}}))
 	must(c.Include(t.Context(), "use"))
-	see(NodeState{Excluded: true})
+	see(NodeState{Excluded: true, ExcludedByOthers: true})
 	// Finalizers that block the deletion are returned.
 	must(c.patchUse(t.Context(), "use", map[string]any{"metadata": map[string]any{"finalizers": []string{"example.com/a", "example.com/b"}}}))
-	see(NodeState{Excluded: true, Finalizers: "example.com/a, example.com/b"})
+	see(NodeState{Excluded: true, ExcludedByOthers: true, Finalizers: "example.com/a, example.com/b"})
 	if gone, err := c.NodeState(t.Context(), "no-such"); err != nil || gone.Exists() || !gone.Cordoned || !gone.Excluded {
 		t.Errorf("%+v, %v", gone, err)
 	}

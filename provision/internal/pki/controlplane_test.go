@@ -345,7 +345,8 @@ func (p *plane) identities() {
 	} {
 		p.await(c.user+" to be allowed or not", func() (string, bool) {
 			out, _ := p.kubectl(c.user, "", "auth", "can-i", c.verb, c.what, "-A")
-			return out, strings.HasSuffix(out, c.want)
+			answer, _, _ := strings.Cut(out, " - ") // the node authorizer adds its reason
+			return out, strings.HasSuffix(answer, c.want)
 		})
 	}
 	for _, c := range []struct{ group, verb, what, want string }{
