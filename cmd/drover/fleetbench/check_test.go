@@ -122,7 +122,9 @@ func TestACheckWritesNothing(t *testing.T) {
 	f.Forget()
 	same("differs", func() {
 		out, code := check()
-		if want := "kube-node-1: ~ sysctl:kubernetes: net.ipv4.ip_forward: 0 -> 1\n"; code != 2 || !strings.HasPrefix(out, want) || strings.Count(out, "\n") != 3 { // and what the host tells of it
+		const want = "kube-node-1: ~ sysctl:kubernetes: net.ipv4.ip_forward: 0 -> 1; fix: `drover -i "
+		if first, _, _ := strings.Cut(out, "\n"); code != 2 || !strings.HasPrefix(first, want) || !strings.HasSuffix(first, "/inventory.hcl apply`") ||
+			strings.Count(out, "\n") != 3 { // and what the host tells of it
 			t.Errorf("exit %d, says:\n%s", code, out)
 		}
 	})
