@@ -18,6 +18,12 @@ const (
 
 	// AddressesName is the ConfigMap in kube-system that has the address of each host, by the host's name.
 	AddressesName = "drover-addresses"
+
+	// LoadBalancerSecret is the Secret in kube-system that has the settings of the load balancer loop.
+	LoadBalancerSecret = "drover-bigip-services"
+	// LoadBalancerGate is the readiness gate that new pods get in namespaces whose LoadBalancerLabel is "true".
+	LoadBalancerGate  = "drover.io/bigip-ready"
+	LoadBalancerLabel = "drover.io/bigip-readiness-gate"
 )
 
 // Controller renders the systemd unit and the permissions of drover's controller. They do not depend on

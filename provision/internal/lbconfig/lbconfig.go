@@ -1,0 +1,117 @@
+package lbconfig
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+
+	"github.com/droverctl/drover/manifests"
+)
+
+// The Secret in kube-system that has the settings, and the key of its data.
+const (
+	SecretName = manifests.LoadBalancerSecret
+	SecretKey  = "config.json"
+)
+
+// The names that the loop reads on objects, or puts on them.
+const (
+	// Class is the loadBalancerClass of the Services that the loop serves.
+	Class = "drover.io/bigip"
+	// Finalizer keeps a Service until its objects are gone from the BIG-IPs.
+	Finalizer = "drover.io/bigip"
+	// ReadinessGate is the condition of a pod that turns true when the pod is up on the BIG-IPs.
+	ReadinessGate = manifests.LoadBalancerGate
+	// NamespaceLabel, with the value "true", gives the new pods of a namespace the ReadinessGate.
+	NamespaceLabel = manifests.LoadBalancerLabel
+
+	// AnnotationAddresses asks for addresses: at most one from the ranges of each Device, separated by commas.
+	AnnotationAddresses = "drover.io/bigip-addresses"
+)
+
+// Members says what the members of pools are.
+type Members string
+
+// The kinds of members.
+const (
+	Pods  Members = "pods"  // the addresses of pods, to which a BIG-IP has routes
+	Nodes Members = "nodes" // the addresses of nodes, with the Service's node ports
+)
+
+// Config is the settings of the loop. It has passwords: never print it.
+type Config struct {
+	ClusterID string   `json:"clusterID"` // marks the objects on the BIG-IPs as this cluster's
+	Default   bool     `json:"default"`   // whether Services without a loadBalancerClass are served too
+	Members   Members  `json:"members"`
+	Devices   []Device `json:"devices"`
+}
+
+// Device is an independent BIG-IP, or the units of one sync group. Each Service gets one address of each Device.
+type Device struct {
+	Name      string  `json:"name"`  // for Events and metrics; unique
+	Units     []Unit  `json:"units"` // one, or those of the sync group
+	Partition string  `json:"partition"`
+	Ranges    []Range `json:"ranges"` // no address is in the ranges of two Devices
+}
+
+// Unit is the management API of one BIG-IP.
+type Unit struct {
+	Name     string `json:"name"`          // as in the inventory
+	URL      string `json:"url"`           // https://HOST[:PORT]
+	CA       string `json:"ca,omitempty"`  // PEM: the CA of its certificate
+	Pin      string `json:"pin,omitempty"` // PEM: its certificate itself
+	User     string `json:"user"`
+	Password string `json:"password"`
+}
+
+// Range is the addresses from First to Last, both included.
+type Range struct {
+	First netip.Addr `json:"first"`
+	Last  netip.Addr `json:"last"`
+}
+
+// Contains reports whether an address is in the range.
+func (r Range) Contains(a netip.Addr) bool { return r.First.Compare(a) <= 0 && a.Compare(r.Last) <= 0 }
+
+// String returns "FIRST-LAST".
+func (r Range) String() string { return r.First.String() + "-" + r.Last.String() }
+
+// Contains reports whether an address is in one of the device's ranges.
+func (d Device) Contains(a netip.Addr) bool {
+	for _, r := range d.Ranges {
+		if r.Contains(a) {
+			return true
+		}
+	}
+	return false
+}
+
+// Marshal returns the value of SecretKey. Equal settings give equal bytes.
+func (c Config) Marshal() ([]byte, error) { return json.Marshal(c) }
+
+// Parse reads the value of SecretKey. It ignores fields that it does not know, which a newer drover may have
+// written. Its errors quote no password.
+func Parse(data []byte) (Config, error) {
+	var c Config
+	if json.Unmarshal(data, &c) != nil { // the decoder's error may quote the text
+		return Config{}, errors.New("the settings are not the JSON that drover writes")
+	}
+	if c.ClusterID == "" || len(c.Devices) == 0 {
+		return Config{}, errors.New("the settings name no cluster or no BIG-IP")
+	}
+	if c.Members != Pods && c.Members != Nodes {
+		return Config{}, fmt.Errorf("members is %q, and must be %q or %q", c.Members, Pods, Nodes)
+	}
+	for _, d := range c.Devices {
+		if d.Name == "" || d.Partition == "" || len(d.Units) == 0 || len(d.Ranges) == 0 {
+			return Config{}, fmt.Errorf("BIG-IP %q lacks a name, a partition, a unit or addresses", d.Name)
+		}
+		for _, r := range d.Ranges {
+			if !r.First.IsValid() || r.First.BitLen() != r.Last.BitLen() || r.Last.Less(r.First) {
+				return Config{}, fmt.Errorf("BIG-IP %q: %s is not a range of addresses", d.Name, r)
+			}
+		}
+	}
+	return c, nil
+}
