@@ -1,0 +1,20 @@
+package manifests
+
+import "golang.org/x/mod/semver"
+
+// LoadBalancer renders what the controller's load balancer loop needs in the API, besides its Secret.
+type LoadBalancer struct {
+	Kubernetes string // the cluster's version, such as 1.37.2
+}
+
+// Objects returns the loop's roles and bindings, and the admission policy that gives pods LoadBalancerGate. The
+// policy is left out before Kubernetes 1.36, which is the first to serve that kind by default.
+func (l LoadBalancer) Objects() ([]Object, error) {
+	return objects("drover-loadbalancer.yaml", struct {
+		User, Secret, Label, Gate string
+		Policy                    bool
+	}{
+		ControllerUser, LoadBalancerSecret, LoadBalancerLabel, LoadBalancerGate,
+		semver.Compare(semver.MajorMinor("v"+l.Kubernetes), "v1.36") >= 0,
+	})
+}
