@@ -86,6 +86,8 @@ type BigIP struct {
 	MaxPeers  int            `json:"max_peers,omitempty"`  // maximum number of BGP sessions; 0: unknown
 	MaxRoutes int            `json:"max_routes,omitempty"` // 0: unknown
 	SSH       SSH            `json:"ssh"`                  // with the defaults of the inventory
+	// Services is nil if the BIG-IP has no virtual servers for the cluster.
+	Services *Services `json:"services,omitempty"`
 }
 
 // Manage says how BGP on a BIG-IP is configured.

@@ -60,4 +60,6 @@ const (
 	CodeCircle             = "inventory-circle" // locals that refer to each other in a cycle
 	CodeCertname           = "inventory-certname"
 	CodeFact               = "inventory-fact" // not the path of a fact
+	CodeCertificate        = "inventory-certificate"
+	CodeServices           = "inventory-services" // services blocks that contradict each other
 )

@@ -153,6 +153,12 @@ func decodeBigIP(b *block) BigIP {
 	number(b, "max_peers", &f5.MaxPeers, atLeastOne)
 	number(b, "max_routes", &f5.MaxRoutes, atLeastOne)
 	b.each(map[string]diag.Range{}, func(inner *block, first bool) {
+		if inner.spec.kind == servicesSpec.kind {
+			if s := decodeServices(inner, f5.PeerAddress); first {
+				f5.Services = s
+			}
+			return
+		}
 		s := &f5.SSH
 		if !first {
 			s = &SSH{}

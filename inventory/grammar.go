@@ -159,7 +159,7 @@ var bigipSpec = blockSpec{
 		{name: "max_routes", example: `1000`, unset: "not checked",
 			help: "How many routes it can hold. Only `capacity` uses it."},
 	},
-	blocks: []blockSpec{bigipSSHSpec},
+	blocks: []blockSpec{bigipSSHSpec, servicesSpec},
 }
 
 var capacitySpec = blockSpec{

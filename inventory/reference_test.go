@@ -23,6 +23,8 @@ func TestReference(t *testing.T) {
 	r := referencePage{t: t, secrets: t.TempDir()}
 	write(t, r.secrets, "sudo.secret", "correct horse\n")
 	write(t, r.secrets, "bgp.secret", "correct horse\n")
+	write(t, r.secrets, "bigip.secret", "correct horse\n")
+	write(t, r.secrets, "bigip.crt", bigipCertificate(t))
 	r.page.WriteString(`# Every block and attribute of the inventory
 
 An inventory is one or more files that end in ` + "`.hcl`" + `. Each section below is a block, in the usual
@@ -251,6 +253,9 @@ func (r *referencePage) kind(in []blockSpec, a attrSpec) string {
 	case *hclsyntax.ScopeTraversalExpr:
 		return "type"
 	case *hclsyntax.FunctionCallExpr:
+		if !a.secret {
+			return "string"
+		}
 		return "string, secret"
 	case *hclsyntax.LiteralValueExpr:
 		if e.Val.Type().FriendlyName() == "bool" {

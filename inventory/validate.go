@@ -19,6 +19,7 @@ func (d validator) validate() {
 	d.checkAddresses(c)
 	d.checkCertnames(c)
 	d.checkNetworks(c)
+	d.checkServices(c)
 	d.checkBlockSize(c)
 	d.checkPinned(c) // cluster.masters against the kube_master blocks
 	d.checkReflectors(c)

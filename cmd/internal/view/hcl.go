@@ -245,6 +245,25 @@ func (w writer) bigip(f5 inventory.BigIP, c *inventory.Cluster) {
 	b.set("max_peers", f5.MaxPeers)
 	b.set("max_routes", f5.MaxRoutes)
 	b.ssh(f5.SSH, c.SSH)
+	if f5.Services != nil {
+		b.services(f5.Services)
+	}
+}
+
+func (w writer) services(s *inventory.Services) {
+	b := w.block("services")
+	b.set("partition", s.Partition)
+	b.set("user", s.User)
+	b.set("password", s.Password.String())
+	var addresses []string
+	for _, r := range s.Addresses {
+		addresses = append(addresses, r.String())
+	}
+	b.set("addresses", addresses)
+	b.set("ca", s.CA)
+	b.set("urls", s.URLs)
+	b.set("members", string(s.Members))
+	b.set("default_class", s.DefaultClass)
 }
 
 // duration formats a duration in its largest whole unit. It returns "" for 0.
