@@ -16,3 +16,9 @@ var Components embed.FS
 //
 //go:embed machine
 var Machine embed.FS
+
+// BigIPCA is the CA of the management API of every lab's BIG-IPs, in PEM. It is the same for all labs, so that an
+// inventory can name it before its lab exists. Its key is public: trust it for nothing but a lab.
+//
+//go:embed bigip-ca.crt
+var BigIPCA string
