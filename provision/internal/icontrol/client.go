@@ -1,0 +1,193 @@
+package icontrol
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
+
+const (
+	connections    = 4                // the device's web server takes ten, from all its clients
+	connectTimeout = 3 * time.Second  // short, so that the other unit of a pair is soon tried
+	requestTimeout = 65 * time.Second // the device gives up after 60 s
+	maxAnswer      = 256 << 20        // bytes
+	readAttempts   = 3
+)
+
+// Config says how to reach one unit.
+type Config struct {
+	URL            string // https://HOST or https://HOST:PORT
+	User, Password string
+	// CA is one or more certificates in PEM: of the CA that has issued the device's certificate for
+	// HOST, or the device's own, which is then pinned whatever its names and dates. Empty: the system's CAs.
+	CA string
+	// Dial opens connections, for example through SSH. Nil: directly, without a proxy.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// RetryPause is the time between the attempts of a read. Zero: 200 ms.
+	RetryPause time.Duration
+	// Now is the clock by which tokens age. Nil: time.Now.
+	Now func() time.Time
+}
+
+// Client talks to one unit, and is safe for concurrent use. Paths are relative to /mgmt/, as in
+// "tm/ltm/pool/~P~name", and may have a query. Errors are of type *Error, or those of the context.
+type Client struct {
+	config  Config
+	host    string
+	http    *http.Client
+	session session
+}
+
+// New returns a client without contacting the device. It fails if the URL or the CA is malformed.
+func New(config Config) (*Client, error) {
+	address, err := url.Parse(config.URL)
+	if err != nil || address.Scheme != "https" || address.Host == "" || address.User != nil || strings.Trim(address.Path, "/") != "" {
+		return nil, errors.New("the URL of a BIG-IP must be https://HOST or https://HOST:PORT")
+	}
+	secure, err := trust(address.Hostname(), config.CA)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", address.Host, err)
+	}
+	if config.Dial == nil {
+		config.Dial = (&net.Dialer{Timeout: connectTimeout}).DialContext
+	}
+	if config.Now == nil {
+		config.Now = time.Now
+	}
+	config.RetryPause = cmp.Or(config.RetryPause, 200*time.Millisecond)
+	return &Client{config: config, host: address.Host, session: session{turn: make(chan struct{}, 1)}, http: &http.Client{
+		Timeout: requestTimeout,
+		// A redirect would carry the token or the password elsewhere.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{
+			DialContext: config.Dial, TLSClientConfig: secure, TLSHandshakeTimeout: 10 * time.Second,
+			MaxConnsPerHost: connections, MaxIdleConnsPerHost: connections,
+			IdleConnTimeout: 3 * time.Second, // before the device's web server closes them under a write
+		},
+	}}, nil
+}
+
+// Host returns the host of the URL, with the port if it has one.
+func (c *Client) Host() string { return c.host }
+
+// Get decodes the JSON at path into the value that into points to. It tries three times while the
+// device is not available. ErrAbsent means that the device was ready between two answers of 404.
+func (c *Client) Get(ctx context.Context, path string, into any) error {
+	err := c.read(ctx, path, into)
+	if !errors.Is(err, ErrAbsent) {
+		return err
+	}
+	if err := c.Ready(ctx); err != nil {
+		return err
+	}
+	return c.read(ctx, path, into)
+}
+
+// Write sends body, unless it is nil, as JSON with POST, PATCH or DELETE, and decodes the answer
+// into the value that into points to, unless that is nil. A write is repeated only after a new
+// login: with ErrUnavailable it may have been applied, so read before trying again. ErrAbsent means
+// that the device was ready after its 404; only Get tells for certain.
+func (c *Client) Write(ctx context.Context, method, path string, body, into any) error {
+	err := c.authorized(ctx, method, path, body, into)
+	if errors.Is(err, ErrAbsent) {
+		return cmp.Or(c.Ready(ctx), err)
+	}
+	return err
+}
+
+func (c *Client) read(ctx context.Context, path string, into any) error {
+	for attempt := 1; ; attempt++ {
+		err := c.authorized(ctx, http.MethodGet, path, nil, into)
+		if !errors.Is(err, ErrUnavailable) || attempt == readAttempts {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(c.config.RetryPause):
+		}
+	}
+}
+
+// send makes one request.
+func (c *Client) send(ctx context.Context, method, path, token string, body, into any) error {
+	fail := func(kind Kind, status int, message string) error {
+		request, _, _ := strings.Cut(method+" "+path, "?")
+		for _, secret := range []string{token, c.config.Password} {
+			if len(secret) >= 8 { // a shorter one would match ordinary words, and so be given away
+				request, message = strings.ReplaceAll(request, secret, "***"), strings.ReplaceAll(message, secret, "***")
+			}
+		}
+		return &Error{Kind: kind, Host: c.host, Request: request, Status: status, Message: message}
+	}
+	var encoded []byte
+	if body != nil {
+		var err error
+		if encoded, err = json.Marshal(body); err != nil {
+			return fail(ErrRefused, 0, err.Error())
+		}
+	}
+	request, err := http.NewRequestWithContext(ctx, method, "https://"+c.host+"/mgmt/"+path, bytes.NewReader(encoded))
+	if err != nil {
+		return fail(ErrRefused, 0, err.Error())
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if token != "" {
+		request.Header.Set("X-F5-Auth-Token", token)
+	}
+	response, err := c.http.Do(request)
+	if err != nil {
+		if errors.Is(ctx.Err(), context.Canceled) {
+			return ctx.Err()
+		}
+		if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+			return fail(ErrUntrusted, 0, errors.Unwrap(err).Error()+"; trust the CA that has issued it, or the certificate itself")
+		}
+		return fail(ErrUnavailable, 0, errors.Unwrap(err).Error())
+	}
+	defer response.Body.Close()
+	answer, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
+	if err != nil {
+		return fail(ErrUnavailable, response.StatusCode, err.Error())
+	}
+	if response.StatusCode/100 != 2 {
+		kind, message := classify(response.StatusCode, answer)
+		return fail(kind, response.StatusCode, message)
+	}
+	if into != nil {
+		if err := json.Unmarshal(answer, into); err != nil {
+			return fail(ErrUnavailable, response.StatusCode, "the answer cannot be read: "+err.Error())
+		}
+	}
+	return nil
+}
+
+// List returns the items of a collection, from all its pages.
+func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
+	var all []T
+	for {
+		var page struct {
+			Items    []T
+			NextLink string
+		}
+		if err := c.Get(ctx, path, &page); err != nil {
+			return nil, err
+		}
+		all = append(all, page.Items...)
+		_, next, more := strings.Cut(page.NextLink, "/mgmt/") // links name localhost
+		if !more || len(page.Items) == 0 {
+			return all, nil
+		}
+		path = next
+	}
+}

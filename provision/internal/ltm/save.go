@@ -1,0 +1,154 @@
+package ltm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/droverctl/drover/provision/internal/icontrol"
+)
+
+const (
+	savePause    = 10 * time.Second
+	handOverTime = 10 * time.Second
+)
+
+// backlog is what remains to be done about earlier writes.
+type backlog struct {
+	unsaved, unsynced bool
+	saved             time.Time // of the last attempt
+	compared          bool      // the peers were searched for writes that an earlier process has not synced
+}
+
+// Save makes earlier writes last. It deletes nodes that they have left unused, syncs the group if the
+// active unit alone has changes, and saves the configuration, at most every 10 s. It makes no request
+// if nothing is to be done. A sync copies the whole configuration, also what others have changed on
+// the active unit. If a peer has changes of its own, they are kept and Save returns an error.
+func (b *Balancer) Save(ctx context.Context) error { return b.save(ctx, savePause) }
+
+func (b *Balancer) save(ctx context.Context, pause time.Duration) error {
+	if err := b.saving.take(ctx); err != nil {
+		return err
+	}
+	defer b.saving.release()
+	unit := b.current()
+	if unit == nil {
+		return nil
+	}
+	failures := []error{b.sweep(ctx, unit), b.inherit(ctx, unit)}
+
+	// The flags are cleared first, so that a write that ends meanwhile sets them again.
+	now := b.options.Now()
+	b.mu.Lock()
+	sync, save := b.backlog.unsynced, b.backlog.unsaved && now.Sub(b.backlog.saved) >= pause
+	b.backlog.unsynced = false
+	if save {
+		b.backlog.unsaved, b.backlog.saved = false, now
+	}
+	b.mu.Unlock()
+	if sync {
+		synced, err := syncGroup(ctx, unit)
+		sync, failures = !synced, append(failures, err)
+	}
+	if save {
+		err := unit.Save(ctx)
+		if save = err != nil; save {
+			failures = append(failures, fmt.Errorf("cannot save the configuration, so a reboot would lose the last changes: %w", err))
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.backlog.unsynced, b.backlog.unsaved = b.backlog.unsynced || sync, b.backlog.unsaved || save
+	return errors.Join(failures...)
+}
+
+// syncGroup reports whether the peers have all that the unit has. If not, it begins a sync where that overwrites nothing.
+func syncGroup(ctx context.Context, unit *icontrol.Client) (bool, error) {
+	status, err := unit.SyncStatus(ctx)
+	switch {
+	case err != nil:
+		return false, err
+	case status.Status == "Standalone" || status.Status == "In Sync":
+		return true, nil
+	case status.Status == "Syncing":
+		return false, nil
+	case len(status.Ahead) == 0:
+		return false, fmt.Errorf("%s: its peers lack the last changes, and a sync could fail or overwrite theirs; sync the group by hand: %s: %s",
+			unit.Host(), status.Status, strings.Join(status.Details, "; "))
+	}
+	for _, group := range status.Ahead {
+		if err := unit.SyncTo(ctx, group); err != nil {
+			return false, fmt.Errorf("cannot sync the device group %s; turn on its automatic sync, or give the user a role that may sync: %w", group, err)
+		}
+	}
+	return false, nil
+}
+
+// handOver syncs this balancer's last writes from the unit that was active. A write to the new one
+// before that would leave both with changes. If it fails, the writes are made again and Save reports the conflict.
+func (b *Balancer) handOver(ctx context.Context, former *icontrol.Client) {
+	b.mu.Lock()
+	unsynced := b.backlog.unsynced
+	b.backlog.unsaved = b.backlog.unsaved || unsynced
+	b.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, handOverTime)
+	defer cancel()
+	for pause := 10 * time.Millisecond; unsynced; pause *= 2 {
+		if synced, err := syncGroup(ctx, former); synced || err != nil {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+	}
+}
+
+// inherit finds out, once, whether an earlier process has ended between a write and the sync.
+// Pending changes that are only those of others are theirs to sync.
+func (b *Balancer) inherit(ctx context.Context, unit *icontrol.Client) error {
+	b.mu.Lock()
+	done := b.backlog.compared || len(b.units) == 1
+	b.mu.Unlock()
+	if done {
+		return nil
+	}
+	status, err := unit.SyncStatus(ctx)
+	if err != nil {
+		return err
+	}
+	differ := false
+	if len(status.Ahead) > 0 {
+		var readings []reading
+		for _, unit := range b.units {
+			found, err := b.owner.read(ctx, unit)
+			if err != nil {
+				return err
+			}
+			readings = append(readings, found)
+			differ = differ || !found.same(readings[0])
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.backlog.compared = true
+	b.backlog.unsynced, b.backlog.unsaved = b.backlog.unsynced || differ, b.backlog.unsaved || differ
+	return nil
+}
+
+// same reports whether two units have the same configuration for the cluster, whatever their monitors have found.
+func (a reading) same(b reading) bool {
+	sameMember := func(m, n member) bool {
+		return m.fullPath == n.fullPath && m.disabled == n.disabled && m.offline() == n.offline()
+	}
+	return len(a.leftover) == len(b.leftover) && maps.EqualFunc(a.services, b.services, func(x, y objects) bool {
+		return maps.EqualFunc(x, y, func(o, p object) bool {
+			return maps.Equal(o.settings, p.settings) && slices.Equal(o.profiles, p.profiles) && slices.EqualFunc(o.members, p.members, sameMember)
+		})
+	})
+}

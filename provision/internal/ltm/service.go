@@ -1,0 +1,134 @@
+package ltm
+
+import (
+	"net/netip"
+	"time"
+)
+
+// Key names a Service. Both parts are DNS labels.
+type Key struct{ Namespace, Name string }
+
+func (k Key) String() string { return k.Namespace + "/" + k.Name }
+
+// Service is what the device is to do for one Service.
+type Service struct {
+	Namespace, Name string
+	Address         netip.Addr
+	Ports           []Port
+	SourceRanges    []netip.Prefix // the clients that get through; empty: all. Those of the other IP family admit no client.
+	Affinity        time.Duration  // how long a client address stays with its member, in whole seconds; 0: not at all
+	KeepSource      bool           // members see the client's address, and must route their answers through the device
+	IdleTimeout     time.Duration  // of a silent connection, in whole seconds; 0: the device's (TCP 300 s, UDP 60 s)
+}
+
+// Protocol is a transport protocol, spelled as in Kubernetes.
+type Protocol string
+
+// The protocols that can be balanced.
+const (
+	TCP Protocol = "TCP"
+	UDP Protocol = "UDP"
+)
+
+// Port is one port of a Service: a pool, and a virtual server for each source range.
+type Port struct {
+	Protocol Protocol
+	Port     uint16
+	Monitor  Monitor
+	Members  []Member
+}
+
+// MonitorKind is how members are probed.
+type MonitorKind string
+
+// The kinds of monitors. The zero value means MonitorTCP for a TCP port, and MonitorICMP for a UDP port.
+const (
+	MonitorTCP  MonitorKind = "tcp"  // a connection is accepted
+	MonitorHTTP MonitorKind = "http" // GET is answered with 2xx or 3xx
+	MonitorICMP MonitorKind = "icmp" // a ping is answered
+	MonitorNone MonitorKind = "none" // every member counts as up
+)
+
+// Monitor says how the device finds out whether a member is up.
+type Monitor struct {
+	Kind     MonitorKind
+	Port     uint16        // for TCP and HTTP; 0: the member's own
+	Path     string        // for HTTP; empty: /
+	Interval time.Duration // in whole seconds; 0: 1 s. A member is down after three intervals and a second.
+}
+
+// Member is a pod or a node that serves a port.
+//
+// List a pod that terminates, or a node that is drained, as Draining for as long as it exists: it
+// gets no new connections and keeps those that it has. A member that is no longer listed is drained
+// too, and deleted when it has no connections or Options.DrainTimeout is over. See Options.Floor
+// for when either is put off.
+type Member struct {
+	Addr     netip.AddrPort
+	Draining bool
+}
+
+// State is what the device has for one Service.
+type State struct {
+	Namespace, Name string
+	Address         netip.Addr  // of its virtual servers; not valid if it has none
+	Ports           []PortState // by protocol and port
+}
+
+// PortState is what the device has for one port.
+type PortState struct {
+	Protocol Protocol
+	Port     uint16
+	Pool     string   // full path; empty if there is none
+	Virtuals []string // full paths
+	Members  []MemberState
+}
+
+// MemberState is a member of a pool, as the device last reported it.
+type MemberState struct {
+	Addr        netip.AddrPort
+	Up          bool // its monitor has found it up, or it has no monitor. It gets new connections if Up and not Draining.
+	Down        bool // its monitor has found it down. Neither Up nor Down: not probed yet, or forced offline.
+	Draining    bool // disabled on the device
+	Foreign     bool // added by others, and left as it is
+	Connections int  // open ones; -1: not known. Sync counts them only in pools with a member that is to go.
+}
+
+// Result is how a Service stands after Sync.
+type Result struct {
+	State
+	Exists   bool          // every virtual server of the Service is on the device, at its address and with its pool
+	Again    time.Duration // when to call Sync again though the Service stays the same; 0: after the next Load
+	Changes  []Change      // what this call has written
+	Warnings []string      // in plain words: members that the floor holds, members of others
+}
+
+// Change is one write.
+type Change struct {
+	Text   string // in plain words, such as "create pool /P/name"
+	Member bool   // it concerns one member or node, which is routine
+	Repair bool   // it restores what was changed or lost on the device while the Service stayed the same
+}
+
+// Traffic is the sum over the virtual servers of a Service. Totals start anew when the device
+// restarts or fails over, and fall when a virtual server is deleted.
+type Traffic struct {
+	Open              uint64 // connections now
+	Connections       uint64 // total
+	Requests          uint64 // total; the device counts them only on virtual servers with an HTTP profile
+	BytesIn, BytesOut uint64 // totals, from and to clients
+}
+
+// Options tune a Balancer. The zero value is for production.
+type Options struct {
+	// DrainTimeout is how long a member that is no longer listed may keep connections. Zero: 30 s.
+	DrainTimeout time.Duration
+	// Floor is the share of a pool's serving members that must be left for members to go at once
+	// that were never listed as Draining. For those that are, one member that is up must be left.
+	// Otherwise they serve on for Hold, or until their monitor finds them down. Zero: 0.5.
+	Floor float64
+	// Hold is how long the floor keeps a member. Zero: 20 s.
+	Hold time.Duration
+	// Now is the clock. Nil: time.Now.
+	Now func() time.Time
+}
