@@ -29,7 +29,7 @@ func (u *user) mayRead(partition string) error {
 	if u.reads(partition) {
 		return nil
 	}
-	return invalid("01070827:3: User (%s) does not have read access to partition (%s).", u.name, partition)
+	return invalid("01070823:3: Read Access Denied: user (%s) may not read objects in partition (%s)", u.name, partition)
 }
 
 // mayWrite checks a verb: "create", "modify" or "delete".

@@ -91,7 +91,7 @@ func (d *Device) Config() Config {
 		_, port, _ := splitPort(o.text("destination"))
 		c.Monitors[name] = Monitor{
 			Name: name, Type: o.kind.last(), Interval: o.seconds("interval"), Timeout: o.seconds("timeout"), Port: port,
-			Send: strings.NewReplacer(`\r`, "\r", `\n`, "\n").Replace(o.text("send")), Receive: o.text("recv"),
+			Send: strings.NewReplacer(`\r`, "\r", `\n`, "\n", `\?`, "?").Replace(o.text("send")), Receive: o.text("recv"),
 		}
 	}
 	for name, o := range s.objects[rules] {

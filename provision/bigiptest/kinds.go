@@ -119,6 +119,8 @@ func kinds() map[string]*kind {
 		derived(persistence, "source-addr", persist+`, "hashAlgorithm":"default", "mapProxies":"enabled"`, "mask", "source_addr"),
 		derived(persistence, "cookie", persist+`, "expiration":"0", "method":"insert"`, "cookieName", "cookie"),
 
+		{path: "net/self", label: "self IP", class: "self_ip", optional: "address allowService vlan",
+			defaults: values(`"floating":"disabled", "trafficGroup":"/Common/traffic-group-local-only"`)},
 		// Clients ask whether there are any of these.
 		{path: "net/tunnels/gre", label: "tunnel profile", class: "profile_gre", builtin: []string{"/Common/gre"}},
 		{path: "net/tunnels/ipip", label: "tunnel profile", class: "profile_ipip", builtin: []string{"/Common/ipip"}},

@@ -46,6 +46,9 @@ func settleMonitor(e edit, o *object, given props) error {
 	if err := settleDerived(e, o, given); err != nil {
 		return err
 	}
+	if send := o.text("send"); send != "" { // Unverified: a question mark reads as tmsh escapes it.
+		o.props["send"] = strings.NewReplacer(`\?`, `\?`, "?", `\?`).Replace(send)
+	}
 	if _, _, ok := splitPort(o.text("destination")); !ok && o.kind.last() != "icmp" {
 		return invalidValue("destination", o.props["destination"])
 	}
