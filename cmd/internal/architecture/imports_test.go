@@ -17,7 +17,7 @@ var layers = []struct {
 	tree string
 	may  []string
 }{
-	{"cmd/drover-lab", []string{"inventory", "examples"}},
+	{"cmd/drover-lab", []string{"inventory", "examples", "provision/bigiptest"}},
 	{"cmd/drover", []string{"cmd/internal"}},
 	{"cmd/internal", []string{"provision", "inventory"}},
 	{"provision", []string{"manifests", "inventory"}},

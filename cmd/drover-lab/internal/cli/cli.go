@@ -93,9 +93,9 @@ func newRoot(s Streams) *cobra.Command {
 		Use:   "drover-lab",
 		Short: "Turn a drover inventory into real machines on one Linux box",
 		Long: `drover-lab makes the machines of a drover inventory real, on this machine:
-a systemd machine for each kube_master and kube_node, a BGP router with a client
-behind it for each bigip, the network between them, and a mirror and registry
-that hold all a cluster installs from.`,
+a systemd machine for each kube_master and kube_node, a BGP router and load
+balancer with a client behind it for each bigip, the network between them, and
+a mirror and registry that hold all a cluster installs from.`,
 		SilenceUsage: true, SilenceErrors: true,
 		TraverseChildren:  true, // parse the flags before "kubectl" as our own
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
@@ -112,7 +112,7 @@ that hold all a cluster installs from.`,
 	flags.Var((*directory)(&a.stateDir), "state-dir", "where labs live")
 	flags.Var((*directory)(&a.cacheDir), "cache-dir", "where images and components are kept")
 	root.AddCommand(a.up(), a.down(), a.status(), a.ssh(), a.power(), a.cut(), a.heal(), a.shape(),
-		a.router(), a.kubectl(), a.logs(), a.components(), a.internal())
+		a.router(), a.bigip(), a.kubectl(), a.logs(), a.components(), a.internal())
 	return root
 }
 

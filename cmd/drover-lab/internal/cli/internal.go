@@ -3,13 +3,14 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/lab"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
 )
 
 // internal returns the hidden commands that drover-lab starts as the background processes of a lab. "keep"
-// supervises a machine and restarts it after a reboot, "boot" mounts its disk and runs systemd-nspawn, and
-// "mirror" serves release files and images.
+// supervises a machine and restarts it after a reboot, "boot" mounts its disk and runs systemd-nspawn,
+// "mirror" serves release files and images, and "bigip" does the load balancing of the BIG-IPs.
 func (a *app) internal() *cobra.Command {
 	c := group(&cobra.Command{Use: "internal", Hidden: true, Short: "What drover-lab starts itself"})
 	c.AddCommand(
@@ -31,6 +32,9 @@ func (a *app) internal() *cobra.Command {
 		}},
 		&cobra.Command{Use: "mirror", Args: args(cobra.NoArgs), RunE: func(c *cobra.Command, _ []string) error {
 			return lab.ServeMirror(c.Context(), a.labs().Root.Lab(a.lab))
+		}},
+		&cobra.Command{Use: "bigip", Args: args(cobra.NoArgs), RunE: func(c *cobra.Command, _ []string) error {
+			return bigip.Serve(c.Context(), a.labs().Root.Lab(a.lab))
 		}},
 	)
 	return c

@@ -74,7 +74,7 @@ func (a *app) upOptions(path string, without []string) (lab.UpOptions, error) {
 			return lab.UpOptions{}, err
 		}
 	}
-	o := lab.UpOptions{Name: a.lab, Inventory: absolute(path), Hosts: hosts(cluster)}
+	o := lab.UpOptions{Name: a.lab, Inventory: absolute(path), Hosts: hosts(cluster), Accounts: accounts(cluster)}
 	if o.Name == "" {
 		o.Name = cluster.Name
 	}

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
+	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/lockfile"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
@@ -98,7 +100,7 @@ func (l Labs) Power(ctx context.Context, name string, verb Power, machines []str
 	if err != nil {
 		return err
 	}
-	return each(chosen, func(m topology.Machine) error {
+	err = each(chosen, func(m topology.Machine) error {
 		p := h.power(m)
 		switch verb {
 		case PowerOff:
@@ -113,4 +115,9 @@ func (l Labs) Power(ctx context.Context, name string, verb Power, machines []str
 		}
 		return fmt.Errorf("power %q: want on, off or kill", verb)
 	})
+	if slices.ContainsFunc(chosen, isRouter) {
+		// The BIG-IPs follow their routers within a moment anyway, if their process runs.
+		_, _ = bigip.Send(ctx, h.dir, bigip.Command{Verb: bigip.Follow})
+	}
+	return err
 }

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/debian"
@@ -33,8 +34,9 @@ type UpOptions struct {
 	Name           string // of the lab
 	Inventory      string // the inventory's path, for messages
 	Hosts          []topology.Host
-	SkipComponents bool // serve only the components the cache has already
-	Puppet         bool // with a Puppet server
+	Accounts       []bigip.Account // one for each services block
+	SkipComponents bool            // serve only the components the cache has already
+	Puppet         bool            // with a Puppet server
 	// Releases is where missing components are downloaded from. nil means upstream or, if that is
 	// unreachable, compiling them.
 	Releases *components.Download
@@ -73,6 +75,9 @@ func (l Labs) Up(ctx context.Context, o UpOptions) error {
 	}
 	if err := build(ctx, h, made); err != nil {
 		return err
+	}
+	if err := startBigIPs(ctx, h, o.Accounts); err != nil {
+		return fmt.Errorf("the BIG-IPs' load balancing: %w", err)
 	}
 	l.say("lab %q: %d machines ready in %s", h.lab.Name, len(h.lab.Machines), time.Since(start).Round(100*time.Millisecond))
 	return nil

@@ -11,6 +11,9 @@ func LabGroup(lab string) string { return LabsGroup + "/" + lab }
 // behind.
 func WorkGroup(lab string) string { return LabGroup(lab) + "/work" }
 
+// BigIPGroup is the control group of the process that does the load balancing of a lab's BIG-IPs.
+func BigIPGroup(lab string) string { return LabGroup(lab) + "/bigip" }
+
 // Group returns the control group of party, which is the name of a machine or of the lab's mirror process. The
 // prefix "party." prevents a collision with WorkGroup.
 func Group(lab, party string) string { return LabGroup(lab) + "/party." + party }

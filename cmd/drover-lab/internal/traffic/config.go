@@ -29,9 +29,8 @@ type Virtual struct {
 type Pool struct {
 	Name          string
 	Members       []Member
-	Monitors      []Monitor // a member is up if all succeed
-	ResetWhenDown bool      // connections to a member end when a monitor marks it down
-	ReselectTries int       // how many other members are tried when a TCP connection cannot be made
+	ResetWhenDown bool // connections to a member end when a monitor marks it down
+	ReselectTries int  // how many other members are tried when a TCP connection cannot be made
 }
 
 // Member is a server in a pool.
@@ -52,13 +51,21 @@ const (
 	Down     State = "down"     // none: a monitor has marked it down
 )
 
+// Watch is a member that is probed.
+type Watch struct {
+	Pool, Member string
+	Address      netip.AddrPort
+	Monitors     []Monitor // at least one
+	MayFail      int       // the member is up if no more monitors fail
+}
+
 // Monitor says how members are probed.
 type Monitor struct {
 	Kind     string        // "tcp", "http", "https", "udp" or "icmp"
 	Port     uint16        // 0 is the member's
 	Send     string        // sent as it is
 	Receive  string        // a regular expression that the answer has to match, or ""
-	Interval time.Duration // between probes
+	Interval time.Duration // between probes; above 0
 	Timeout  time.Duration // a member is down after so long without a success
 }
 

@@ -32,8 +32,8 @@ type target struct {
 }
 
 type watch struct {
-	monitors []Monitor
-	stop     context.CancelFunc
+	Watch
+	stop context.CancelFunc
 }
 
 // NewProber returns a prober that probes nothing yet. It calls report from many goroutines: after each success, and
@@ -42,24 +42,19 @@ func NewProber(network *Network, report func(pool, member string, up bool)) *Pro
 	return &Prober{network: network, report: report}
 }
 
-// Apply probes the members of pools, and no others, until ctx is canceled. A new member is probed at once.
-func (p *Prober) Apply(ctx context.Context, pools []Pool) {
-	watches := make(map[target]watch, len(p.watches))
-	for _, pl := range pools {
-		if len(pl.Monitors) == 0 {
+// Apply probes these members, and no others, until ctx is canceled. A new member is probed at once.
+func (p *Prober) Apply(ctx context.Context, wanted []Watch) {
+	watches := make(map[target]watch, len(wanted))
+	for _, w := range wanted {
+		t := target{w.Pool, w.Member, w.Address}
+		if had, ok := p.watches[t]; ok && had.MayFail == w.MayFail && slices.Equal(had.Monitors, w.Monitors) {
+			watches[t] = had
+			delete(p.watches, t)
 			continue
 		}
-		for _, m := range pl.Members {
-			t := target{pl.Name, m.Name, m.Address}
-			if w, ok := p.watches[t]; ok && slices.Equal(w.monitors, pl.Monitors) {
-				watches[t] = w
-				delete(p.watches, t)
-				continue
-			}
-			watching, stop := context.WithCancel(ctx)
-			watches[t] = watch{pl.Monitors, stop}
-			go p.watch(watching, t, pl.Monitors)
-		}
+		watching, stop := context.WithCancel(ctx)
+		watches[t] = watch{w, stop}
+		go p.watch(watching, w)
 	}
 	for _, w := range p.watches {
 		w.stop()
@@ -68,9 +63,9 @@ func (p *Prober) Apply(ctx context.Context, pools []Pool) {
 }
 
 // watch probes one member. Several monitors run together, with the shortest interval and timeout among them.
-func (p *Prober) watch(ctx context.Context, t target, monitors []Monitor) {
-	interval, timeout := monitors[0].Interval, monitors[0].Timeout
-	for _, m := range monitors {
+func (p *Prober) watch(ctx context.Context, w Watch) {
+	interval, timeout := w.Monitors[0].Interval, w.Monitors[0].Timeout
+	for _, m := range w.Monitors {
 		interval, timeout = min(interval, m.Interval), min(timeout, m.Timeout)
 	}
 	tick, silence := time.NewTicker(interval), time.NewTimer(timeout)
@@ -81,7 +76,13 @@ func (p *Prober) watch(ctx context.Context, t target, monitors []Monitor) {
 	probe := func() {
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		if !slices.ContainsFunc(monitors, func(m Monitor) bool { return !m.probe(limited, p.network, t.address) }) {
+		failed := 0
+		for _, m := range w.Monitors {
+			if !m.probe(limited, p.network, w.Address) {
+				failed++
+			}
+		}
+		if failed <= w.MayFail {
 			select {
 			case success <- struct{}{}:
 			default:
@@ -96,10 +97,10 @@ func (p *Prober) watch(ctx context.Context, t target, monitors []Monitor) {
 			go probe()
 		case <-success:
 			silence.Reset(timeout)
-			p.report(t.pool, t.member, true)
+			p.report(w.Pool, w.Member, true)
 		case <-silence.C:
 			silence.Reset(timeout)
-			p.report(t.pool, t.member, false)
+			p.report(w.Pool, w.Member, false)
 		}
 	}
 }

@@ -347,7 +347,7 @@ func TestAMemberGoesDownAfterTheTimeoutAndComesBack(t *testing.T) {
 	at := unused()
 	l := must(net.Listen("tcp4", at.String()))
 	p := NewProber(&Network{}, func(pool, member string, up bool) { health.Store(pool+" "+member, up) })
-	p.Apply(t.Context(), []Pool{{Name: "p", Members: []Member{{"a", at, Offline}},
+	p.Apply(t.Context(), []Watch{{Pool: "p", Member: "a", Address: at,
 		Monitors: []Monitor{{Kind: "tcp", Interval: 20 * time.Millisecond, Timeout: 200 * time.Millisecond}}}})
 	await(t, "up", is(true))
 	l.Close()
