@@ -106,6 +106,7 @@ func TestVerbs(t *testing.T) {
 	})
 	want := []string{
 		"drover-lab --cache-dir --lab --state-dir",
+		"drover-lab bigip --output",
 		"drover-lab components",
 		"drover-lab components build --download --mirror --registry",
 		"drover-lab components list --output",
