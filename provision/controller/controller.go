@@ -26,6 +26,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/controller/certificates"
 	"github.com/droverctl/drover/provision/controller/kubeletserving"
+	"github.com/droverctl/drover/provision/controller/loadbalancer"
 	"github.com/droverctl/drover/provision/controller/loop"
 	"github.com/droverctl/drover/provision/controller/snapshots"
 )
@@ -81,7 +82,7 @@ func Run(ctx context.Context, o Options) error {
 		Events: events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: manifests.ControllerName, Host: o.Host}),
 	}
 	health := newHealth(metrics, o.Version)
-	lead := leader{loops: []loop.Loop{kubeletserving.New(env), snapshots.New(env, o.Snapshots)}, health: health}
+	lead := leader{loops: []loop.Loop{kubeletserving.New(env), snapshots.New(env, o.Snapshots), loadbalancer.New(env)}, health: health}
 	election := leaderelection.LeaderElectionConfig{
 		Name: manifests.ControllerName, ReleaseOnCancel: true,
 		LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: retryPeriod,

@@ -23,11 +23,18 @@ const (
 	Finalizer = "drover.io/bigip"
 	// ReadinessGate is the condition of a pod that turns true when the pod is up on the BIG-IPs.
 	ReadinessGate = manifests.LoadBalancerGate
-	// NamespaceLabel, with the value "true", gives the new pods of a namespace the ReadinessGate.
+	// NamespaceLabel, with the value "true", gives the new pods of a namespace the ReadinessGate, and this label too.
+	// The loop only sees the gates of pods that have it.
 	NamespaceLabel = manifests.LoadBalancerLabel
 
 	// AnnotationAddresses asks for addresses: at most one from the ranges of each Device, separated by commas.
 	AnnotationAddresses = "drover.io/bigip-addresses"
+	// AnnotationMonitor says how members are probed: "tcp", "icmp", "none", or a path such as "/healthz" for HTTP.
+	AnnotationMonitor = "drover.io/bigip-monitor"
+	// AnnotationIdleTimeout is how long a silent connection is kept, such as "1h".
+	AnnotationIdleTimeout = "drover.io/bigip-idle-timeout"
+	// AnnotationGraceful, with the value "true", says that the pods serve on after SIGTERM without a preStop hook.
+	AnnotationGraceful = "drover.io/bigip-serves-after-sigterm"
 )
 
 // Members says what the members of pools are.
@@ -57,10 +64,9 @@ type Device struct {
 
 // Unit is the management API of one BIG-IP.
 type Unit struct {
-	Name     string `json:"name"`          // as in the inventory
-	URL      string `json:"url"`           // https://HOST[:PORT]
-	CA       string `json:"ca,omitempty"`  // PEM: the CA of its certificate
-	Pin      string `json:"pin,omitempty"` // PEM: its certificate itself
+	Name     string `json:"name"`         // as in the inventory
+	URL      string `json:"url"`          // https://HOST[:PORT]
+	CA       string `json:"ca,omitempty"` // PEM: the CA of its certificate, or that itself; empty: the system's CAs
 	User     string `json:"user"`
 	Password string `json:"password"`
 }

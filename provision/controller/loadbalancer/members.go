@@ -1,0 +1,197 @@
+package loadbalancer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/ltm"
+)
+
+// backends is what the members of one Service are made from.
+type backends struct {
+	kind   lbconfig.Members
+	slices []*slice
+	gated  map[types.UID]*pod // its pods that would be ready, if they have lbconfig.NamespaceLabel and are the members
+	nodes  []*node            // only if they are the members
+}
+
+// cachedBackends reads the caches.
+func (s *session) cachedBackends(key ltm.Key) backends {
+	var nodes []*node
+	if s.nodes != nil {
+		nodes = typed[*node](s.nodes.List())
+	}
+	return s.backends(indexed[*slice](s.slices, byService, key.String()), nodes)
+}
+
+// liveBackends asks the API, which answers from etcd.
+func (s *session) liveBackends(ctx context.Context, key ltm.Key) (backends, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+	defer cancel()
+	list, err := s.API.DiscoveryV1().EndpointSlices(key.Namespace).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + key.Name})
+	if err != nil {
+		return backends{}, fmt.Errorf("the members stay, because the EndpointSlices cannot be read: %w", err)
+	}
+	var found []*slice
+	for i := range list.Items {
+		found = append(found, slimSlice(&list.Items[i]))
+	}
+	var nodes []*node
+	for page := (metav1.ListOptions{Limit: 100}); s.nodes != nil; {
+		list, err := s.API.CoreV1().Nodes().List(ctx, page)
+		if err != nil {
+			return backends{}, fmt.Errorf("the members stay, because the Nodes cannot be read: %w", err)
+		}
+		for i := range list.Items {
+			nodes = append(nodes, slimNode(&list.Items[i]))
+		}
+		if page.Continue = list.Continue; page.Continue == "" {
+			break
+		}
+	}
+	return s.backends(found, nodes), nil
+}
+
+func (s *session) backends(found []*slice, nodes []*node) backends {
+	b := backends{kind: s.config.Members, slices: found, nodes: nodes, gated: map[types.UID]*pod{}}
+	if b.kind == lbconfig.Nodes {
+		return b
+	}
+	for _, one := range found {
+		for _, e := range one.endpoints {
+			if p, ok := lookUp[*pod](s.pods, one.Namespace+"/"+e.pod); ok && p.UID == e.uid && p.fit {
+				b.gated[p.UID] = p
+			}
+		}
+	}
+	return b
+}
+
+func active(m ltm.Member) bool { return !m.Draining }
+
+func (b backends) members(s *corev1.Service, p corev1.ServicePort) []ltm.Member {
+	if b.kind == lbconfig.Nodes {
+		return b.nodeMembers(s, p)
+	}
+	return b.podMembers(p)
+}
+
+// each visits the endpoints that are to be members for a port. A pod that only waits for its gate is one: the gate
+// opens when it is up. Pods that terminate drain, unless no other is ready: then those that still serve get the new
+// connections too, as from kube-proxy.
+func (b backends) each(p corev1.ServicePort, visit func(e endpoint, port uint16, draining bool)) {
+	anyReady := false
+	for _, terminating := range []bool{false, true} {
+		for _, one := range b.slices {
+			port, has := one.ports[p.Name]
+			for _, e := range one.endpoints {
+				switch {
+				case !has || e.terminating != terminating:
+				case terminating:
+					visit(e, port, anyReady || !e.serving)
+				case e.ready || b.gated[e.uid] != nil:
+					anyReady = true
+					visit(e, port, false)
+				}
+			}
+		}
+	}
+}
+
+func (b backends) podMembers(p corev1.ServicePort) []ltm.Member {
+	set := memberSet{}
+	b.each(p, func(e endpoint, port uint16, draining bool) { set.add(netip.AddrPortFrom(e.address, port), draining) })
+	return set.sorted()
+}
+
+// nodeMembers returns the ready nodes. With externalTrafficPolicy Local those are the ones with pods, and they drain
+// with their pods. Otherwise cordoned nodes drain, unless all are cordoned.
+func (b backends) nodeMembers(s *corev1.Service, p corev1.ServicePort) []ltm.Member {
+	if p.NodePort == 0 {
+		return nil
+	}
+	serving := map[string]bool{} // by the names of the nodes with pods
+	b.each(p, func(e endpoint, _ uint16, draining bool) { serving[e.node] = serving[e.node] || !draining })
+	usable := func(n *node) bool { return n.address.IsValid() && n.ready }
+	anyOpen := slices.ContainsFunc(b.nodes, func(n *node) bool { return usable(n) && !n.cordoned })
+	set := memberSet{}
+	for _, n := range b.nodes {
+		member := netip.AddrPortFrom(n.address, uint16(p.NodePort))
+		switch serves, hasPods := serving[n.Name]; {
+		case !usable(n):
+		case !isLocal(s):
+			set.add(member, n.cordoned && anyOpen)
+		case hasPods:
+			set.add(member, !serves)
+		}
+	}
+	return set.sorted()
+}
+
+// memberSet has whether each member drains. An address may be in two slices, also as that of an old and a new pod.
+type memberSet map[netip.AddrPort]bool
+
+func (s memberSet) add(a netip.AddrPort, draining bool) {
+	if before, there := s[a]; !there || before {
+		s[a] = draining
+	}
+}
+
+func (s memberSet) sorted() []ltm.Member {
+	var out []ltm.Member
+	for _, a := range slices.SortedFunc(maps.Keys(s), netip.AddrPort.Compare) {
+		out = append(out, ltm.Member{Addr: a, Draining: s[a]})
+	}
+	return out
+}
+
+// membersOf returns what a device has for a port.
+func membersOf(has ltm.State, protocol ltm.Protocol, port uint16) []ltm.MemberState {
+	for _, p := range has.Ports {
+		if p.Protocol == protocol && p.Port == port {
+			return p.Members
+		}
+	}
+	return nil
+}
+
+// empties reports whether want takes the last member from a pool that has some.
+func empties(want ltm.Service, has ltm.State) bool {
+	return slices.ContainsFunc(want.Ports, func(p ltm.Port) bool {
+		return !slices.ContainsFunc(p.Members, active) &&
+			slices.ContainsFunc(membersOf(has, p.Protocol, p.Port), func(m ltm.MemberState) bool { return !m.Draining && !m.Foreign })
+	})
+}
+
+// arrivals returns the pods that wait at their gates, and are up in all pools that they belong to.
+func (b backends) arrivals(s *corev1.Service, has ltm.State) map[types.UID]bool {
+	up := map[types.UID]bool{}
+	for uid, p := range b.gated {
+		if p.closed {
+			up[uid] = true
+		}
+	}
+	for _, p := range s.Spec.Ports {
+		if len(up) == 0 || p.Protocol == corev1.ProtocolSCTP {
+			continue
+		}
+		members := membersOf(has, ltm.Protocol(p.Protocol), uint16(p.Port))
+		b.each(p, func(e endpoint, port uint16, _ bool) {
+			if up[e.uid] && !slices.ContainsFunc(members, func(m ltm.MemberState) bool {
+				return m.Addr == netip.AddrPortFrom(e.address, port) && m.Up && !m.Draining
+			}) {
+				delete(up, e.uid)
+			}
+		})
+	}
+	return up
+}

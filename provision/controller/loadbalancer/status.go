@@ -1,0 +1,84 @@
+package loadbalancer
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/ltm"
+)
+
+// object is a part of a patch.
+type object = map[string]any
+
+// record writes the finalizer and the status of a Service. The finalizer comes before anything is on a device, and
+// goes when no device has anything left.
+func (s *session) record(ctx context.Context, key ltm.Key) (done bool) {
+	svc := s.service(key)
+	var err error
+	switch served := serves(s.config, svc); {
+	case served && !hasFinalizer(svc):
+		err = s.patch(ctx, svc, object{"finalizers": []string{lbconfig.Finalizer}}, nil)
+	case served:
+		err = s.publish(ctx, svc)
+	case hasFinalizer(svc) && !slices.ContainsFunc(s.devices, func(d *device) bool { return !d.outcome(svc).gone }):
+		err = s.patch(ctx, svc, object{"$deleteFromPrimitiveList/finalizers": []string{lbconfig.Finalizer}}, nil)
+	}
+	if err == nil || apierrors.IsNotFound(err) {
+		return true
+	}
+	if !apierrors.IsConflict(err) && ctx.Err() == nil {
+		s.Log.Error("a Service could not be updated, and is tried again", "service", key.String(), "err", err)
+	}
+	return false
+}
+
+// publish puts the addresses into the status once every device serves its own. Until then the status stays as it is.
+func (s *session) publish(ctx context.Context, svc *corev1.Service) error {
+	var ingress []corev1.LoadBalancerIngress
+	var places []string
+	for _, d := range s.devices {
+		address := d.outcome(svc).address
+		if !address.IsValid() {
+			return nil
+		}
+		// Proxy, because a BIG-IP sends to a pod's or a node's address. kube-proxy then leaves the address alone.
+		ingress = append(ingress, corev1.LoadBalancerIngress{IP: address.String(), IPMode: new(corev1.LoadBalancerIPModeProxy)})
+		places = append(places, address.String()+" on "+d.Name)
+	}
+	if slices.EqualFunc(ingress, svc.Status.LoadBalancer.Ingress, func(a, b corev1.LoadBalancerIngress) bool {
+		return a.IP == b.IP && *a.IPMode == valueOr(b.IPMode, "")
+	}) {
+		return nil
+	}
+	if err := s.patch(ctx, svc, object{}, object{"loadBalancer": object{"ingress": ingress}}); err != nil {
+		return err
+	}
+	s.report.event(refer("Service", svc.ObjectMeta), normal("Serving", "the BIG-IPs serve it at %s", strings.Join(places, ", ")))
+	return nil
+}
+
+// patch changes the metadata or, if it is not nil, the status of a Service. It fails if the cached Service is old.
+func (s *session) patch(ctx context.Context, svc *corev1.Service, metadata, status object) error {
+	metadata["resourceVersion"] = svc.ResourceVersion
+	change := object{"metadata": metadata}
+	var subresource []string
+	if status != nil {
+		change["status"], subresource = status, []string{"status"}
+	}
+	body, err := json.Marshal(change)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+	defer cancel()
+	_, err = s.API.CoreV1().Services(svc.Namespace).Patch(ctx, svc.Name, types.StrategicMergePatchType, body, metav1.PatchOptions{}, subresource...)
+	return err
+}
