@@ -50,7 +50,7 @@ func (c *Client) authorized(ctx context.Context, method, path string, body, into
 		// The password is right. A device that rejects its own new tokens gets no login for each request.
 		failure.Kind = ErrUnavailable
 		if c.session.lock(ctx) == nil {
-			c.session.refusal, c.session.until = err, c.config.Now().Add(firstLoginPause)
+			c.session.refusal, c.session.until = err, c.config.Now().Add(time.Second)
 			<-c.session.turn
 		}
 	}
@@ -91,6 +91,10 @@ func (c *Client) token(ctx context.Context, rejected string) (string, error) {
 		return "", err
 	case answer.Token.Token == "":
 		return "", &Error{Kind: ErrUnavailable, Host: c.host, Request: "POST " + path, Message: "the answer has no token"}
+	}
+	if s.token != "" {
+		// The device may still count it. If it is gone, or cannot be deleted, it expires.
+		_ = c.send(ctx, http.MethodDelete, "shared/authz/tokens/"+s.token, answer.Token.Token, nil, nil)
 	}
 	lifetime := time.Duration(cmp.Or(answer.Token.Timeout, 1200)) * time.Second
 	s.token, s.refusal, s.pause, s.until = answer.Token.Token, nil, 0, now.Add(lifetime*9/10)

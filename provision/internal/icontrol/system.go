@@ -87,12 +87,12 @@ func (c *Client) Save(ctx context.Context) error {
 	return c.Write(ctx, http.MethodPost, "tm/sys/config", map[string]string{"command": "save"}, nil)
 }
 
-// SyncStatus is how a unit's configuration relates to that of its peers.
+// SyncStatus is how a unit's configuration relates to that of its peers in its sync-failover group.
 type SyncStatus struct {
 	Status  string   // Standalone, In Sync, Changes Pending, Disconnected, Awaiting Initial Sync, …
 	Details []string // the summary and the details, in the device's words
-	// Ahead names the device groups in which this unit, and no other, has changes that its peers lack.
-	Ahead []string
+	Group   string   // the name of the group; may be empty if it is in sync
+	Ahead   bool     // this unit, and no other, has changes that its peers lack
 }
 
 // SyncStatus asks the unit how it stands with its peers.
@@ -102,10 +102,13 @@ func (c *Client) SyncStatus(ctx context.Context) (SyncStatus, error) {
 		return SyncStatus{}, err
 	}
 	status := SyncStatus{Status: strings.Join(stats.texts("status"), ", "), Details: append(stats.texts("summary"), stats.texts("details")...)}
-	text := strings.Join(status.Details, "\n")
-	// Not seen on a device: the words for changes on both units. The device recommends a direction even then.
-	if status.Status != "Changes Pending" || strings.Contains(strings.ToLower(text), "conflict") {
+	if status.Status == "Standalone" || status.Status == "In Sync" {
 		return status, nil
+	}
+	// The status is the worst of all groups, and a unit can be in others that hold nothing of LTM.
+	groups, err := List[struct{ Name, Type string }](ctx, c, "tm/cm/device-group")
+	if err != nil {
+		return SyncStatus{}, err
 	}
 	devices, err := List[struct{ Name, SelfDevice string }](ctx, c, "tm/cm/device")
 	if err != nil {
@@ -117,14 +120,23 @@ func (c *Client) SyncStatus(ctx context.Context) (SyncStatus, error) {
 			self += "|" + regexp.QuoteMeta(device.Name)
 		}
 	}
-	for _, match := range regexp.MustCompile(`Synchronize (?:/Common/)?(?:`+self+`) to group (\S+)`).FindAllStringSubmatch(text, -1) {
-		status.Ahead = append(status.Ahead, match[1])
+	text := strings.Join(status.Details, "\n")
+	for _, group := range groups {
+		name := regexp.QuoteMeta(group.Name)
+		line := regexp.MustCompile(`(?m)^\s*` + name + ` \(([^)]+)\)`).FindStringSubmatch(text)
+		if group.Type != "sync-failover" || line == nil {
+			continue
+		}
+		status.Group, status.Status = group.Name, line[1]
+		// Not seen on a device: the words for changes on both units, and whether it recommends a direction even then.
+		status.Ahead = status.Status == "Changes Pending" && !strings.Contains(strings.ToLower(text), "conflict") &&
+			regexp.MustCompile(`(?m)Synchronize (/Common/)?(`+self+`) to group `+name+`\s*$`).MatchString(text)
 	}
 	return status, nil
 }
 
 // SyncTo begins to copy the unit's whole configuration over that of its peers in a device group.
-// Call it only for a group in SyncStatus.Ahead.
+// Call it only if SyncStatus says that the unit is ahead.
 func (c *Client) SyncTo(ctx context.Context, group string) error {
 	return c.Write(ctx, http.MethodPost, "tm/cm", map[string]string{"command": "run", "utilCmdArgs": "config-sync to-group " + group}, nil)
 }

@@ -14,20 +14,31 @@ import (
 
 const (
 	savePause    = 10 * time.Second
+	deniedPause  = time.Minute // each attempt is a line in the device's audit log
 	handOverTime = 10 * time.Second
 )
+
+// ErrNotSaved is part of an error that leaves the active unit's running configuration as wanted: it
+// could not be saved, or not be synced to the peers. A user with the role Manager may be denied both.
+const ErrNotSaved = failure("the changes are in effect, but may not last")
+
+type failure string
+
+func (f failure) Error() string { return string(f) }
 
 // backlog is what remains to be done about earlier writes.
 type backlog struct {
 	unsaved, unsynced bool
 	saved             time.Time // of the last attempt
-	compared          bool      // the peers were searched for writes that an earlier process has not synced
+	denial            error     // of the last attempt, if the user may not save or sync
+	denied            time.Time
+	compared          bool // the peers were searched for writes that an earlier process has not synced
 }
 
 // Save makes earlier writes last. It deletes nodes that they have left unused, syncs the group if the
 // active unit alone has changes, and saves the configuration, at most every 10 s. It makes no request
 // if nothing is to be done. A sync copies the whole configuration, also what others have changed on
-// the active unit. If a peer has changes of its own, they are kept and Save returns an error.
+// the active unit. If a peer has changes of its own, they are kept and Save returns ErrNotSaved.
 func (b *Balancer) Save(ctx context.Context) error { return b.save(ctx, savePause) }
 
 func (b *Balancer) save(ctx context.Context, pause time.Duration) error {
@@ -39,11 +50,18 @@ func (b *Balancer) save(ctx context.Context, pause time.Duration) error {
 	if unit == nil {
 		return nil
 	}
-	failures := []error{b.sweep(ctx, unit), b.inherit(ctx, unit)}
+	return errors.Join(b.sweep(ctx, unit), b.inherit(ctx, unit), b.persist(ctx, unit, pause))
+}
 
-	// The flags are cleared first, so that a write that ends meanwhile sets them again.
+func (b *Balancer) persist(ctx context.Context, unit *icontrol.Client, pause time.Duration) error {
 	now := b.options.Now()
 	b.mu.Lock()
+	if denial := b.backlog.denial; denial != nil && pause > 0 && now.Sub(b.backlog.denied) < deniedPause {
+		b.mu.Unlock()
+		return denial
+	}
+	// The flags are cleared first, so that a write that ends meanwhile sets them again.
+	var failures []error
 	sync, save := b.backlog.unsynced, b.backlog.unsaved && now.Sub(b.backlog.saved) >= pause
 	b.backlog.unsynced = false
 	if save {
@@ -57,13 +75,22 @@ func (b *Balancer) save(ctx context.Context, pause time.Duration) error {
 	if save {
 		err := unit.Save(ctx)
 		if save = err != nil; save {
-			failures = append(failures, fmt.Errorf("cannot save the configuration, so a reboot would lose the last changes: %w", err))
+			failures = append(failures, fmt.Errorf("cannot save the configuration, so a reboot would lose the last changes%s: %w",
+				ifDenied(err, "; save it on the BIG-IP, or give the user a role that may save"), err))
 		}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.backlog.unsynced, b.backlog.unsaved = b.backlog.unsynced || sync, b.backlog.unsaved || save
-	return errors.Join(failures...)
+	b.backlog.denial = nil
+	err := errors.Join(failures...)
+	if err == nil {
+		return nil
+	}
+	if err = fmt.Errorf("%w: %w", ErrNotSaved, err); errors.Is(err, icontrol.ErrDenied) {
+		b.backlog.denial, b.backlog.denied = err, now
+	}
+	return err
 }
 
 // syncGroup reports whether the peers have all that the unit has. If not, it begins a sync where that overwrites nothing.
@@ -76,16 +103,22 @@ func syncGroup(ctx context.Context, unit *icontrol.Client) (bool, error) {
 		return true, nil
 	case status.Status == "Syncing":
 		return false, nil
-	case len(status.Ahead) == 0:
+	case !status.Ahead:
 		return false, fmt.Errorf("%s: its peers lack the last changes, and a sync could fail or overwrite theirs; sync the group by hand: %s: %s",
 			unit.Host(), status.Status, strings.Join(status.Details, "; "))
 	}
-	for _, group := range status.Ahead {
-		if err := unit.SyncTo(ctx, group); err != nil {
-			return false, fmt.Errorf("cannot sync the device group %s; turn on its automatic sync, or give the user a role that may sync: %w", group, err)
-		}
+	if err := unit.SyncTo(ctx, status.Group); err != nil {
+		return false, fmt.Errorf("cannot sync the device group %s%s: %w", status.Group,
+			ifDenied(err, "; turn on its automatic sync, or give the user a role that may sync"), err)
 	}
 	return false, nil
+}
+
+func ifDenied(err error, fix string) string {
+	if errors.Is(err, icontrol.ErrDenied) {
+		return fix
+	}
+	return ""
 }
 
 // handOver syncs this balancer's last writes from the unit that was active. A write to the new one
@@ -123,7 +156,7 @@ func (b *Balancer) inherit(ctx context.Context, unit *icontrol.Client) error {
 		return err
 	}
 	differ := false
-	if len(status.Ahead) > 0 {
+	if status.Ahead {
 		var readings []reading
 		for _, unit := range b.units {
 			found, err := b.owner.read(ctx, unit)

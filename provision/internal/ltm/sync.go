@@ -13,7 +13,8 @@ import (
 
 // Sync makes the writes that bring a Service closer to what is wanted, and does not wait for monitors
 // or connections: see Result.Again. Right after Load it makes no request for a Service that is in
-// step. It loads first if that has not been done, and after a failover.
+// step. It loads first if that has not been done, and after a failover. A port that is no longer
+// listed is deleted as by Remove.
 //
 // What the device refuses does not stop the other writes. The result is then valid, and the error
 // says what was refused. With icontrol.ErrUnavailable, ErrLogin or ErrUntrusted the result is what
@@ -26,7 +27,8 @@ func (b *Balancer) Sync(ctx context.Context, service Service) (Result, error) {
 }
 
 // Remove deletes what the cluster has for a Service, the virtual servers first and without a drain.
-// It returns nil when nothing is left. A pool that a virtual server of others uses stays, and is an error.
+// It returns nil when nothing is left. A pool that a virtual server of others uses stays, and is an
+// error. Members that others have added to a pool go with it; their nodes stay.
 func (b *Balancer) Remove(ctx context.Context, namespace, name string) error {
 	_, err := b.converge(ctx, wanted{key: Key{namespace, name}})
 	return err
@@ -34,6 +36,7 @@ func (b *Balancer) Remove(ctx context.Context, namespace, name string) error {
 
 // RemoveAll deletes all that the cluster has on the device, syncs the group and saves at once. It
 // goes on after what the device refuses. It returns nil when it has looked again and found nothing.
+// An error with ErrNotSaved means that all is deleted, but can come back with a reboot or a failover.
 func (b *Balancer) RemoveAll(ctx context.Context) error {
 	if err := b.Load(ctx); err != nil {
 		return err
@@ -46,14 +49,15 @@ func (b *Balancer) RemoveAll(ctx context.Context) error {
 		}
 		failures = append(failures, err)
 	}
-	failures = append(failures, b.Load(ctx), b.save(ctx, 0))
+	failures = append(failures, b.Load(ctx), b.sweep(ctx, b.current()))
+	saved := b.save(ctx, 0)
 	if err := errors.Join(failures...); err != nil {
 		return err
 	}
 	if left := b.Services(); len(left) > 0 {
 		return fmt.Errorf("the objects of the Service %s/%s are on the BIG-IP again: stop the cluster's controller first", left[0].Namespace, left[0].Name)
 	}
-	return nil
+	return saved
 }
 
 func (b *Balancer) converge(ctx context.Context, want wanted) (Result, error) {
@@ -87,7 +91,9 @@ func (b *Balancer) converge(ctx context.Context, want wanted) (Result, error) {
 	if err := b.follow(ctx, first.unit); err != nil {
 		return result, err
 	}
-	return b.begin(e, want).finish(ctx)
+	result, err = b.begin(e, want).finish(ctx)
+	result.Changes = append(first.changes, result.Changes...)
+	return result, err
 }
 
 func (b *Balancer) begin(e *entry, want wanted) *run {
