@@ -53,14 +53,14 @@ func (l lab) written(t *testing.T) map[string]time.Time {
 	return times
 }
 
-// mirrorProcess is the process that serves the lab's mirror.
-func (l lab) mirrorProcess(t *testing.T) int {
+// process is the lab's background process of a kind: "mirror" or "bigip".
+func (l lab) process(t *testing.T, kind string) int {
 	t.Helper()
 	found, err := labkit.Processes(func(p labkit.Process) bool {
-		return slices.Contains(p.Args, "internal") && slices.Contains(p.Args, "mirror") && slices.Contains(p.Args, stateDir) && slices.Contains(p.Args, l.Name)
+		return slices.Contains(p.Args, "internal") && slices.Contains(p.Args, kind) && slices.Contains(p.Args, stateDir) && slices.Contains(p.Args, l.Name)
 	})
 	if err != nil || len(found) != 1 {
-		t.Fatalf("want one mirror process: %v, %v", found, err)
+		t.Fatalf("want one %s process: %v, %v", kind, found, err)
 	}
 	return found[0].PID
 }
@@ -72,7 +72,7 @@ func sharedInventory() string { return filepath.Join(labkit.WorkDir(), "shared.h
 func TestUpAgainChangesNothing(t *testing.T) {
 	l := shared(t)
 	l.Must(t, "up", "--without", without, sharedInventory())
-	ids, times, mirror := l.bootIDs(t), l.written(t), l.mirrorProcess(t)
+	ids, times, mirror := l.bootIDs(t), l.written(t), l.process(t, "mirror")
 	r := l.Run(t, "up", "--without", without, sharedInventory())
 	if r.Code != 0 {
 		t.Fatal(r)
@@ -84,20 +84,22 @@ func TestUpAgainChangesNothing(t *testing.T) {
 	if diff := cmp.Diff(times, l.written(t)); diff != "" {
 		t.Errorf("files were written (-before +after):\n%s", diff)
 	}
-	if now := l.mirrorProcess(t); now != mirror {
+	if now := l.process(t, "mirror"); now != mirror {
 		t.Errorf("the mirror was started anew: %d, was %d", now, mirror)
 	}
 }
 
-// Run again over a lab that lacks a machine, its mirror and a file, up brings
-// back just these.
+// Run again over a lab that lacks a machine, its background processes and a
+// file, up brings back just these. The BIG-IPs' process makes its socket anew.
 func TestUpAgainRepairs(t *testing.T) {
 	l := shared(t)
 	const lost = "kube-master-1"
 	ids, times := l.bootIDs(t), l.written(t)
 	l.Must(t, "power", "kill", lost)
-	if err := syscall.Kill(l.mirrorProcess(t), syscall.SIGKILL); err != nil {
-		t.Fatal(err)
+	for _, kind := range []string{"mirror", "bigip"} {
+		if err := syscall.Kill(l.process(t, kind), syscall.SIGKILL); err != nil {
+			t.Fatal(err)
+		}
 	}
 	config := l.status(t).SSHConfig
 	if err := os.Remove(config); err != nil {
@@ -105,6 +107,9 @@ func TestUpAgainRepairs(t *testing.T) {
 	}
 	l.Must(t, "up", "--without", without, sharedInventory())
 	l.healthy(t)
+	if _, err := labkit.Manage(t.Context(), l.BigIP(t, "f5-a").URL, "admin", "GET", "sys/version", ""); err != nil {
+		t.Error(err)
+	}
 	now := l.bootIDs(t)
 	if now[lost] == ids[lost] {
 		t.Errorf("%s was killed, and has the boot id it had", lost)
@@ -119,7 +124,7 @@ func TestUpAgainRepairs(t *testing.T) {
 		t.Errorf("%s is still missing", config)
 	}
 	for path, was := range times {
-		if path != config && !strings.HasSuffix(path, ".log") && !written[path].Equal(was) {
+		if path != config && filepath.Base(path) != "control" && !strings.HasSuffix(path, ".log") && !written[path].Equal(was) {
 			t.Errorf("%s was written: it was right", path)
 		}
 	}

@@ -115,6 +115,7 @@ func (a *app) printNextSteps(labs lab.Labs, name string) {
 Look around:   drover-lab status
 Log in:        drover-lab ssh HOST           (or: ssh -F %s HOST)
 A router:      drover-lab router BIGIP show ip bgp summary
+Its services:  drover-lab bigip BIGIP
 Take it down:  drover-lab down
 Host keys:     %s
 `, dir.SSHConfig(), dir.KnownHosts())

@@ -22,18 +22,21 @@ func startBigIPs(ctx context.Context, h handle, accounts []bigip.Account) error 
 	if !slices.ContainsFunc(h.lab.Machines, isRouter) {
 		return nil
 	}
-	group, log := machine.BigIPGroup(h.lab.Name), h.dir.Path("bigip", "bigip.log")
-	running, err := h.tree.Running(group)
-	if err == nil && !running {
-		err = machine.Spawn(h.tree, group, log, "internal", "bigip", "--state-dir", string(h.dir.Root), "--lab", h.lab.Name)
+	prepare := bigip.Command{Verb: bigip.Prepare, Accounts: accounts}
+	if _, err := bigip.Send(ctx, h.dir, prepare); !errors.Is(err, bigip.ErrNotRunning) || ctx.Err() != nil {
+		return err
 	}
-	if err != nil {
+	group, log := machine.BigIPGroup(h.lab.Name), h.dir.Path("bigip", "bigip.log")
+	if err := h.tree.Kill(ctx, group); err != nil { // one that has lost its socket still has the ports
+		return err
+	}
+	if err := machine.Spawn(h.tree, group, log, "internal", "bigip", "--state-dir", string(h.dir.Root), "--lab", h.lab.Name); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
-		_, err := bigip.Send(ctx, h.dir, bigip.Command{Verb: bigip.Prepare, Accounts: accounts})
+		_, err := bigip.Send(ctx, h.dir, prepare)
 		if !errors.Is(err, bigip.ErrNotRunning) {
 			return err
 		}
