@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -12,8 +13,12 @@ import (
 func (r CheckReport) Outlooks() map[plan.ID]string {
 	out := map[plan.ID]string{}
 	redundant := []string{manifests.EtcdUnit, manifests.APIServerUnit, manifests.ControllerManagerUnit, manifests.SchedulerUnit, manifests.ControllerUnit}
-	running := map[string]bool{} // the units that run on some host
+	running := map[string]bool{}  // the units that run on some host
+	peering := map[plan.ID]bool{} // the settings of the BIG-IPs whose sessions and routes are as wanted
 	for _, c := range r.Plan.Changes {
+		if c.ID.What() == "bgp:sessions" && c.Action == plan.NoOp {
+			peering[desired.NeighborsID(c.ID.Host())] = true
+		}
 		if unit, ok := strings.CutPrefix(c.ID.What(), "unit:"); ok && (c.Action == plan.NoOp || isActive(c)) {
 			running[unit] = true
 		}
@@ -21,6 +26,8 @@ func (r CheckReport) Outlooks() map[plan.ID]string {
 	for _, c := range r.Plan.Pending() {
 		unit, ok := strings.CutPrefix(c.ID.What(), "unit:")
 		switch {
+		case peering[c.ID] && c.Action == plan.Update:
+			out[c.ID] = "its BGP still runs, but may not survive a failure or a restart"
 		case !ok || c.Action == plan.Create || c.Action == plan.Look:
 		case c.Action == plan.Restart:
 			out[c.ID] = "it still runs, but may not start again"

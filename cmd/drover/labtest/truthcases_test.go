@@ -41,7 +41,7 @@ func (s scene) settled(script string) func(*testing.T) {
 
 func says(words ...string) []string { return words }
 
-// disturbances returns all thirty. Their order is the same in every scene.
+// disturbances returns all of them. Their order is the same in every scene.
 func (s scene) disturbances() []breakage {
 	return slices.Concat(s.ofRules(), s.ofRoutesAndLinks(), s.ofPrograms(), s.ofCertificates(), s.ofBigIPs())
 }
@@ -134,6 +134,7 @@ func (s scene) ofBigIPs() []breakage {
 			name: "a static route leads service addresses nowhere", do: s.onBigIP(route),
 			seenBy: s.clients, says: says(s.f5+": 16 of 16 connections", "remove the route"), byHand: s.onBigIP("no " + route),
 		},
+		{name: "the limit of prefixes is removed", do: s.inBGP("no neighbor " + s.Name + " maximum-prefix"), says: says(s.f5, "bgp:neighbors", "maximum-prefix")},
 		{name: "a node announces no services", do: s.byKubectl("label node " + s.node + " " + label + "=true"), says: says(s.node, "a label keeps")},
 	}
 }

@@ -85,6 +85,9 @@ func TestACheckTellsWhatWillCome(t *testing.T) {
 		"; certificates will end, as nothing renews them":      {unit("m1", "drover-controller", plan.Update, "inactive", "enabled")},
 		"; it still runs, but will not start at the next boot": {unit("m1", "kubelet", plan.Update, "active", "disabled")},
 		"; it still runs, but may not start again":             {unit("m1", "kubelet", plan.Restart, "active", "enabled")},
+		"; its BGP still runs, but may not survive a failure or a restart": {
+			change("f5", "bgp:neighbors", plan.Update, "why"), change("f5", "bgp:sessions", plan.NoOp, ""),
+		},
 		"": {unit("m1", "kubelet", plan.Update, "inactive", "enabled"), unit("m2", "kubelet", plan.NoOp, "active", "enabled")},
 	} {
 		if got := told(t, provision.CheckReport{Plan: plan.Plan{Changes: changes}}); !strings.Contains(got, ": why"+want+"; fix: ") {

@@ -122,7 +122,11 @@ func (v *verifier) services() {
 	case len(r.NextHops) == 0:
 		v.add(NoRoute, "", cidr, "there is no route to the services %s", cidr)
 	case len(hops) < min(able, maxPaths):
-		v.add(FewPaths, "", cidr, "%s goes by way of %d hosts, want %d: redundancy is gone", cidr, len(hops), min(able, maxPaths))
+		outlook := ": redundancy is gone"
+		if slices.ContainsFunc(v.found, func(f Finding) bool { return f.Kind == NoRoute || f.Kind == WrongNextHop }) {
+			outlook = "" // clients notice already
+		}
+		v.add(FewPaths, "", cidr, "%s goes by way of %d hosts, want %d%s", cidr, len(hops), min(able, maxPaths), outlook)
 	}
 }
 

@@ -74,6 +74,8 @@ func TestVerify(t *testing.T) {
 			"no-route 10.101.0.0/16: there is no route to the services 10.101.0.0/16"}},
 		"services by one": {func(w *world) { w.routes[3].NextHops = hop("10.90.0.21", "10.90.0.21") }, []string{
 			"few-paths 10.101.0.0/16: 10.101.0.0/16 goes by way of 1 hosts, want 2: redundancy is gone"}},
+		"services by one, and pods cut off": {func(w *world) { w.routes[1].NextHops, w.routes[3].NextHops = nil, hop("10.90.0.22") }, []string{
+			"no-route kube-node-1 10.100.0.0/26: there is no route to 10.100.0.0/26", "few-paths 10.101.0.0/16: 10.101.0.0/16 goes by way of 1 hosts, want 2"}},
 		"services by a master": {func(w *world) { w.routes[3].NextHops = hop("10.90.0.11", "10.90.0.21", "10.90.0.22") }, []string{
 			"wrong-nexthop kube-master-1 10.101.0.0/16: 10.101.0.0/16 goes by way of kube-master-1, which must not announce services"}},
 		"services by a stranger": {func(w *world) { w.routes[4].NextHops = hop("10.90.0.99") }, []string{
