@@ -10,14 +10,20 @@ import (
 // unreachableCheck is the preflight check whose waiver for a BIG-IP accepts that it cannot reach the cluster's DNS.
 const unreachableCheck = "port-unreachable"
 
-// bigIPFaults returns what keeps the clients behind each BIG-IP from the cluster, and is not drover's to change.
+// bigIPFaults returns what keeps the clients behind each BIG-IP from the cluster, and is not drover's to change. It warns of
+// a BIG-IP that could not try.
 func (a *assessor) bigIPFaults() (faults []string) {
 	for _, f5 := range a.Cluster.BigIPs {
 		for _, n := range bgp.ShutDown(a.State.Probes[f5.Name].Texts[facts.RunningConfig], a.Kept.Peering(a.Cluster, f5)) {
 			faults = append(faults, fmt.Sprintf("%s: its neighbor %s is shut down, so it has no routes from there; fix: in its BGP process, enter `no neighbor %[2]s shutdown`", f5.Name, n))
 		}
 		c := a.State.Probes[f5.Name].Service
-		if _, waived := a.Cluster.Preflight.Waiver(unreachableCheck, f5.Name); c.Failed > 0 && !waived {
+		switch _, waived := a.Cluster.Preflight.Waiver(unreachableCheck, f5.Name); {
+		case waived:
+		case c.Err != nil:
+			a.warnUnobserved(fmt.Sprintf("%s could not try whether it reaches the service address %s: %v; fix: give it bash and timeout, or waive the check %s for it",
+				f5.Name, c.To, c.Err, unreachableCheck))
+		case c.Failed > 0:
 			faults = append(faults, fmt.Sprintf("%s: %d of %d connections from it to the service address %s fail; "+
 				"fix: if no other line has the cause, remove the route, firewall rule or NetworkPolicy that stops them", f5.Name, c.Failed, c.Tried, c.To))
 		}

@@ -13,6 +13,7 @@ import (
 type Connections struct {
 	To            netip.AddrPort
 	Tried, Failed int
+	Err           error // why none could be tried
 }
 
 // connect opens 16 connections at once, which the BIG-IP spreads over its next hops, and prints an exit code for each.

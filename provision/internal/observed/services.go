@@ -22,7 +22,12 @@ func (c *collector) askServices(ctx context.Context) (record func()) {
 	var asked sync.WaitGroup
 	for i, f5 := range c.Cluster.BigIPs {
 		if _, probed := c.Probes[f5.Name]; probed {
-			asked.Go(func() { found[i], _ = facts.Connect(ctx, c.Fleet.Reader(f5.Name), to) }) // that it could not try proves nothing
+			asked.Go(func() {
+				var err error
+				if found[i], err = facts.Connect(ctx, c.Fleet.Reader(f5.Name), to); err != nil {
+					found[i] = facts.Connections{To: to, Err: err}
+				}
+			})
 		}
 	}
 	return func() {
