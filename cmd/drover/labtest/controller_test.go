@@ -122,7 +122,7 @@ func TestCheckNamesWhyLogsFail(t *testing.T) {
 }
 
 // servingRequest returns a CertificateSigningRequest for the serving certificate of a node's kubelet, as JSON.
-func servingRequest(t *testing.T, name, node, dnsName, address string) string {
+func servingRequest(t testing.TB, name, node, dnsName, address string) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
