@@ -86,6 +86,11 @@ func PrepareVirtualServers(ctx context.Context, namespace string) error {
 	if err := ip(ctx, namespace, "rule add "+rule); err != nil {
 		return err
 	}
+	// Otherwise closed connections use up the ports towards a member at 470 a second, and then the table of connections.
+	if _, err := inside(ctx, namespace, "", "sysctl", "-q", "-e", "-w",
+		"net.ipv4.tcp_tw_reuse=1", "net.netfilter.nf_conntrack_tcp_timeout_time_wait=10"); err != nil {
+		return err
+	}
 	_, err = inside(ctx, namespace, fmt.Sprintf(`table ip virtuals
 delete table ip virtuals
 table ip virtuals {

@@ -52,7 +52,7 @@ func (n *Network) dial(ctx context.Context, protocol string, from netip.Addr, to
 			d.LocalAddr = &net.UDPAddr{IP: from.AsSlice()}
 		}
 		if !from.IsLoopback() {
-			d.Control = n.control([2]int{unix.SOL_IP, unix.IP_TRANSPARENT})
+			d.Control = n.control([2]int{unix.SOL_IP, unix.IP_TRANSPARENT}, [2]int{unix.SOL_IP, unix.IP_BIND_ADDRESS_NO_PORT})
 		}
 	}
 	return d.DialContext(ctx, protocol+"4", to.String())
