@@ -103,6 +103,7 @@ func (d *device) watch(ctx context.Context) {
 			d.s.Log.Info("a BIG-IP answers again", "bigip", d.Name)
 		}
 		failing = err != nil
+		d.recordUsable(err)
 		d.s.enqueueAll(d)
 		d.mu.Lock()
 		took := d.health.took
@@ -118,6 +119,16 @@ func (d *device) watch(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// recordUsable records on the Secret whether the device could be read, for `drover status`.
+func (d *device) recordUsable(err error) {
+	about := &corev1.ObjectReference{APIVersion: "v1", Kind: "Secret", Namespace: "kube-system", Name: lbconfig.SecretName, FieldPath: d.Name}
+	n := normal("Usable", "%s can be read", d.Name)
+	if err != nil {
+		n = warning("Unusable", "%.800s", lasting(err))
+	}
+	d.s.report.state(about, d.Name, n)
 }
 
 // read reads all that the device has, unless the last reading is younger than maxAge.

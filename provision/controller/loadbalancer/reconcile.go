@@ -54,12 +54,17 @@ func (d *device) reconcile(ctx context.Context, key ltm.Key) (done bool) {
 	return err == nil
 }
 
-// failure words an error. That of a device which is away is in the log: it differs from one attempt to the next.
-func (d *device) failure(err error, served bool) notice {
+// lasting words an error in one line. That of a device which is away is in the log: it differs from one attempt to the next.
+func lasting(err error) string {
 	if errors.Is(err, icontrol.ErrUnavailable) {
-		err = errors.New("its management API does not answer, or is restarting")
+		return "its management API does not answer, or is restarting"
 	}
-	why := strings.ReplaceAll(err.Error(), "\n", "; ")
+	return strings.ReplaceAll(err.Error(), "\n", "; ")
+}
+
+// failure returns the warning about an error.
+func (d *device) failure(err error, served bool) notice {
+	why := lasting(err)
 	if !served {
 		return warning("NotRemoved", "%s may still have the Service, which is tried again: %.800s", d.Name, why)
 	}
