@@ -94,7 +94,7 @@ var servicesSpec = blockSpec{
 		{name: "ca", example: `file("/etc/drover/bigip.crt")`, required: true,
 			help: "In PEM, the CA of the management API's certificate, or that certificate itself: of a pair, those of both units."},
 		{name: "urls", example: `["https://10.80.0.5", "https://10.80.0.6"]`, unset: "`https://` and `peer_address`",
-			help: "Where the masters and you reach the management API. A pair has one for each unit."},
+			help: "Where the masters reach the management API. A pair has one for each unit."},
 		{name: "members", example: `"pods"`,
 			help: "What the pools consist of: the pods, or the nodes with their node ports. It is the same for all BIG-IPs."},
 		{name: "default_class", example: `true`,

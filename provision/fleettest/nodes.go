@@ -356,7 +356,9 @@ func (h *Host) retire(s *hosttest.State, c hosttest.Call) host.Result {
 			if c.Argv[1] == "stop" {
 				u.Active = false
 				s.Units[name] = u
-				h.serves.Store(false)
+				if name != manifests.ControllerUnit {
+					h.serves.Store(false)
+				}
 			}
 		}
 	}

@@ -45,6 +45,10 @@ func (v View) Reset(p plan.Plan) error {
 				text = listing.Count(lines, "line") + " of BGP configuration"
 			}
 			others = append(others, "  "+name+"\t"+text)
+		case "services":
+			// The objects of the cluster's Services on a BIG-IP, which the ID names.
+			_, f5, _ := strings.Cut(c.ID.What(), ":")
+			others = append(others, "  "+f5+"\t"+c.Before["services"])
 		case "etcd-member":
 			if row := "  etcd\t" + c.Before["member"]; !slices.Contains(others, row) {
 				others = append(others, row)

@@ -22,13 +22,16 @@ func (a *assessor) findHealthFaults(now time.Time) {
 	if err := a.State.API.Kubelets.Err; err != nil {
 		a.warnUnobserved(fmt.Sprintf("the kubelets' certificate requests could not be read: %v", err))
 	}
+	if err := a.State.API.Balancing.Err; err != nil {
+		a.warnUnobserved(fmt.Sprintf("the Services of type LoadBalancer could not be read: %v", err))
+	}
 	var faults []string
 	if a.State.Etcd.Full && !a.inspect { // `drover status` reads the alarms of each member
 		faults = append(faults, "etcd raises NOSPACE, so nothing in the cluster can be changed; fix: make room and disarm the alarm, as `drover help trouble` shows")
 	}
 	waiting := WaitingKubelets(a.State, now)
 	faults = slices.Concat(faults, requestFaults(a.Result, waiting, now), logsFaults(a.State, waiting, now), a.bigIPFaults(),
-		exclusionFaults(a.Result), snapshotFaults(a.Result, now))
+		exclusionFaults(a.Result), snapshotFaults(a.Result, now), a.State.API.Balancing.Faults(a.Cluster, now))
 	a.Faults, a.Warnings = append(a.Faults, faults...), append(a.Warnings, faults...)
 }
 

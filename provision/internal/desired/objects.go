@@ -34,6 +34,9 @@ func (b *builder) objects() error {
 		return err
 	}
 	b.apply(slices.Concat(namespaces, rbac, controller), after)
+	if err := b.services(after); err != nil {
+		return err
+	}
 	dns, err := manifests.CoreDNS{
 		Image: b.Lock.Image(b.Cluster, artifact.CoreDNSImage(b.Cluster)), Address: b.Cluster.DNSAddress(), Replicas: b.Cluster.CoreDNS.Replicas,
 	}.Objects()

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
@@ -64,6 +65,9 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	}
 	if c.want.Health && c.API.Err == nil {
 		asked.Go(func() { c.API.Kubelets = c.askKubelets(ctx, snapshot) })
+	}
+	if c.want.Health && c.API.Err == nil && len(c.Cluster.ServingBigIPs()) > 0 {
+		asked.Go(func() { c.API.Balancing = balancing.Find(ctx, snapshot, c.Cluster) })
 	}
 	if c.want.Health && len(access.Masters) > 0 {
 		asked.Go(func() { c.Etcd.Full = access.Masters[0].EtcdFull(ctx, access.Bundle, c.Now()) })

@@ -44,7 +44,7 @@ func (p *prefetch) observe(ctx context.Context, seen resource.Observation, wante
 	places := make(chan struct{}, prefetchAtOnce)
 	for _, r := range wanted {
 		o, ok := r.(resource.Object)
-		if !ok {
+		if !ok || o.UsesKeys {
 			continue
 		}
 		places <- struct{}{}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
@@ -66,6 +67,8 @@ type API struct {
 	Serving error
 	// Kubelets is read only with Request.Health.
 	Kubelets Kubelets
+	// Balancing is read only with Request.Health, and if the inventory has a services block.
+	Balancing balancing.Found
 }
 
 // Etcd holds the data read from etcd. Status and Members are read only if masters join, or are removed,

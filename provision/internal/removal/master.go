@@ -110,14 +110,26 @@ const stopLimit = 3 * time.Minute
 // ControlPlaneStopped stops the control plane of a master, except etcd. It only stops units that drover
 // started.
 func (in Inputs) ControlPlaneStopped(n Node, needs ...plan.ID) resource.Step {
+	units := []string{manifests.APIServerUnit, manifests.ControllerManagerUnit, manifests.SchedulerUnit}
+	// etcd must still run, because an API server without etcd takes over a minute to stop.
+	return in.stopped(n, "control-plane", "API server", units, needs)
+}
+
+// ControllerStopped returns the step that stops drover's controller on a master.
+func (in Inputs) ControllerStopped(n Node) resource.Step {
+	return in.stopped(n, "controller", "controller", []string{manifests.ControllerUnit}, nil)
+}
+
+// stopped returns the step of this kind that stops units on a master. what names them in errors.
+func (in Inputs) stopped(n Node, kind, what string, units []string, needs []plan.ID) resource.Step {
 	return resource.Step{
-		ID: plan.NewID(n.Name, "control-plane", "stopped"), Needs: slices.Clone(needs), Want: plan.State{"runs": "no"},
+		ID: plan.NewID(n.Name, kind, "stopped"), Needs: slices.Clone(needs), Want: plan.State{"runs": "no"},
 		ReadState: func(ctx context.Context, _ resource.Observation) (plan.State, error) {
 			h := in.Host(n.Name)
 			if h == nil {
 				return nil, fmt.Errorf("no connection to %s", n.Name)
 			}
-			running, err := host.QuerySection(ctx, h, "check whether its API server is running", controlPlaneCommand("look"), marker, "running")
+			running, err := host.QuerySection(ctx, h, "check whether its "+what+" is running", controlPlaneCommand("look", units), marker, "running")
 			if err != nil {
 				return nil, err
 			}
@@ -131,8 +143,7 @@ func (in Inputs) ControlPlaneStopped(n Node, needs ...plan.ID) resource.Step {
 			if err != nil {
 				return err
 			}
-			// etcd must still run, because an API server without etcd takes over a minute to stop.
-			stop := controlPlaneCommand("stop")
+			stop := controlPlaneCommand("stop", units)
 			stop.Limit = stopLimit
 			_, err = h.Run(ctx, stop)
 			return err
@@ -140,10 +151,8 @@ func (in Inputs) ControlPlaneStopped(n Node, needs ...plan.ID) resource.Step {
 	}
 }
 
-// controlPlaneCommand returns the command that stops the control plane ("stop") or lists its running units
-// ("look").
-func controlPlaneCommand(verb string) host.Cmd {
-	units := []string{manifests.APIServerUnit, manifests.ControllerManagerUnit, manifests.SchedulerUnit}
+// controlPlaneCommand returns the command that stops units of a master ("stop") or lists those that run ("look").
+func controlPlaneCommand(verb string, units []string) host.Cmd {
 	return host.Cmd{Argv: append([]string{"sh", "-c", controlPlaneScript, "drover-retire", verb, resource.StartedDir}, units...)}
 }
 

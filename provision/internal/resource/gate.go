@@ -87,6 +87,8 @@ func explain(ctx context.Context, w Env, how func(context.Context, Env) string) 
 type Step struct {
 	ID    plan.ID
 	Needs []plan.ID
+	// Again lists dependencies whose change has the step performed, even if its state was as wanted in the plan.
+	Again []plan.ID
 	Want  plan.State
 	// Content, Condition and Serial are copied to the plan.Item. Content identifies wanted content that Want does
 	// not show. Condition marks a step that is waited for. Steps with the same Serial run one at a time.
@@ -109,7 +111,7 @@ type Step struct {
 
 // Item returns the wanted outcome of the step.
 func (s Step) Item() plan.Item {
-	return plan.Item{ID: s.ID, Needs: s.Needs, Want: s.Want, Content: s.Content, Condition: s.Condition, Serial: s.Serial}
+	return plan.Item{ID: s.ID, Needs: s.Needs, Reflects: s.Again, Want: s.Want, Content: s.Content, Condition: s.Condition, Serial: s.Serial}
 }
 
 // Scope returns what ReadState needs from the host.

@@ -30,6 +30,10 @@ type Object struct {
 	Complete func(ctx context.Context, api *kube.Client, obj *unstructured.Unstructured) (*unstructured.Unstructured, error)
 	// Leave means that an existing object is accepted, whatever its fields are.
 	Leave bool
+	// UsesKeys means that Complete reads the cluster's CAs, so the object cannot be observed before they are known.
+	UsesKeys bool
+	// Before, if not nil, is called before the object is applied. Its error prevents that.
+	Before func(ctx context.Context, w Env) error
 }
 
 // complete returns the object to apply.
@@ -136,6 +140,11 @@ const (
 
 // Apply applies the object.
 func (o Object) Apply(ctx context.Context, w Env, _ plan.Change) error {
+	if o.Before != nil {
+		if err := o.Before(ctx, w); err != nil {
+			return err
+		}
+	}
 	return applyWithRetry(ctx, kube.KeyOf(o.Object).String(), func(ctx context.Context) error {
 		c, err := w.Cluster.API(ctx)
 		if err != nil {

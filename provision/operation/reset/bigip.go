@@ -2,16 +2,50 @@ package reset
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/bgp"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/plan"
 )
+
+// removeServices adds the steps that stop the controllers, and then remove the objects of the cluster's Services from
+// the BIG-IPs. It returns the IDs of the latter. Hosts are reset only after them: the objects are known by the
+// cluster's UID, which goes with the masters.
+func (r *resetting) removeServices() (removed []plan.ID) {
+	devices := balancing.Devices(r.in.Cluster)
+	if !r.all || len(devices) == 0 {
+		return nil
+	}
+	if r.in.Observed.UID == "" {
+		if slices.ContainsFunc(r.masters, func(n removal.Node) bool { return !r.isBare(n.Name) }) {
+			r.p.Warnings = append(r.p.Warnings, "no master has the cluster's CA, so which virtual servers on the BIG-IPs are its own is not known: any that are left stay")
+		}
+		return nil
+	}
+	var stopped []plan.ID
+	for _, n := range r.masters {
+		step := r.in.Removal.ControllerStopped(n)
+		r.p.Add(step)
+		stopped = append(stopped, step.ID)
+	}
+	if len(r.masters) < len(r.in.Cluster.KubeMasters) {
+		r.p.Warnings = append(r.p.Warnings, "a controller may still run on a master that cannot be reached, and put virtual servers on the BIG-IPs again")
+	}
+	for _, d := range devices {
+		step := balancing.Removed(d, r.in.Observed.UID, stopped)
+		r.p.Add(step)
+		removed = append(removed, step.ID)
+	}
+	return removed
+}
 
 // forgetNeighbors adds the steps that remove the cluster's BGP configuration from the BIG-IPs that drover manages
 // over SSH. It is used when `drover reset` destroys the whole cluster. The steps wait for those in needs.

@@ -37,7 +37,7 @@ func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope
 
 // Plan returns the steps. Nodes are reset first, while the API is available, and then masters. If the
 // cluster remains, masters are reset one after the other, because etcd changes by one member at a time.
-// The BIG-IPs are cleaned up last.
+// The BIG-IPs lose the cluster's virtual servers first, and its BGP neighbors last.
 func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	r := &resetting{Operation: o, in: in, p: &operation.Proposal{}, all: o.Scope(in.Cluster, nil).ResetsAll(in.Cluster)}
 	if err := r.find(); err != nil {
@@ -48,11 +48,12 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	if err != nil {
 		return r.p, err
 	}
+	emptied := r.removeServices()
 	var done []plan.ID
 	for _, n := range r.nodes {
-		done = append(done, r.reset(n, "", nil))
+		done = append(done, r.reset(n, "", emptied))
 	}
-	before := done
+	before := slices.Concat(emptied, done)
 	for _, n := range r.masters {
 		last := r.reset(n, etcd, before)
 		if done = append(done, last); !r.all {

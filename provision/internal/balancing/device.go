@@ -1,0 +1,117 @@
+package balancing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/icontrol"
+	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/listing"
+	"github.com/droverctl/drover/provision/plan"
+)
+
+// Limits of time.
+const (
+	dialLimit   = 5 * time.Second // for one master to connect to a BIG-IP
+	readLimit   = time.Minute
+	removeLimit = 30 * time.Minute // for thousands of objects, one at a time
+)
+
+// Held is what a BIG-IP has.
+type Held struct {
+	Services []ltm.State  // of the cluster
+	Taken    []netip.Addr // addresses that others use
+}
+
+// Read asks a device what it has for the cluster with this UID. It changes nothing. Its error names the device and a
+// fix.
+func Read(ctx context.Context, masters cluster.Masters, d lbconfig.Device, uid string) (held Held, err error) {
+	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	defer cancel()
+	err = with(ctx, masters, d, uid, func(b *ltm.Balancer) error {
+		err := b.Load(ctx)
+		held = Held{b.Services(), b.Taken()}
+		return err
+	})
+	return held, err
+}
+
+// with calls do with a balancer for a device, and logs out afterwards.
+func with(ctx context.Context, masters cluster.Masters, d lbconfig.Device, uid string, do func(*ltm.Balancer) error) error {
+	var units []*icontrol.Client
+	for _, u := range d.Units {
+		client, err := icontrol.New(icontrol.Config{URL: u.URL, User: u.User, Password: u.Password, CA: u.CA, Dial: through(masters)})
+		if err != nil {
+			return fmt.Errorf("%s: %w", d.Name, err)
+		}
+		defer client.Close(ctx)
+		units = append(units, client)
+	}
+	if err := do(ltm.New(units, d.Partition, uid, ltm.Options{})); err != nil {
+		return fmt.Errorf("%s: %w; fix: %s", d.Name, err, fixOf(err, d))
+	}
+	return nil
+}
+
+// through returns a dialer that connects from the first master that can.
+func through(masters cluster.Masters) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		err := errors.New("no master is connected")
+		for _, m := range masters {
+			try, cancel := context.WithTimeout(ctx, dialLimit)
+			conn, why := m.Dial(try, network, address)
+			cancel()
+			if why == nil {
+				return conn, nil
+			}
+			err = fmt.Errorf("from %s: %w", m.Name, why)
+		}
+		return nil, err
+	}
+}
+
+// fixOf says what to do about an error of a device.
+func fixOf(err error, d lbconfig.Device) string {
+	switch {
+	case errors.Is(err, icontrol.ErrLogin):
+		return "correct user and password in its services block"
+	case errors.Is(err, icontrol.ErrUntrusted):
+		return "put its certificate, or the CA that has issued one for its URL, into ca of its services block"
+	case errors.Is(err, icontrol.ErrDenied), errors.Is(err, icontrol.ErrAbsent):
+		return fmt.Sprintf("have the partition %s made, and give the user %s the role Manager in it", d.Partition, d.Units[0].User)
+	case errors.Is(err, icontrol.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
+		return "let the masters reach the urls of its services block, or wait until it has started"
+	}
+	return "correct that on the BIG-IP"
+}
+
+// Removed returns the step that removes all objects of the cluster with this UID from a device. The steps in needs
+// must stop the controllers, which would make them again, also after the plan was made.
+func Removed(d lbconfig.Device, uid string, needs []plan.ID) resource.Step {
+	empty := plan.State{"services": "no virtual servers"}
+	return resource.Step{
+		ID: plan.NewID(plan.ClusterHost, "services", d.Name), Needs: needs, Again: needs, Want: empty,
+		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
+			held, err := Read(ctx, seen.Cluster.Masters, d, uid)
+			if err != nil {
+				return nil, fmt.Errorf("%w; or remove its services block, and the cluster's objects stay on it", err)
+			}
+			if len(held.Services) == 0 {
+				return empty, nil
+			}
+			return plan.State{"services": "the virtual servers of " + listing.Count(len(held.Services), "Service")}, nil
+		},
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
+			ctx, cancel := context.WithTimeout(ctx, removeLimit)
+			defer cancel()
+			return with(ctx, w.Cluster.Masters, d, uid, func(b *ltm.Balancer) error { return b.RemoveAll(ctx) })
+		},
+	}
+}

@@ -1,0 +1,166 @@
+package balancing
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/plan"
+)
+
+// Devices returns the BIG-IPs of an inventory that have a services block, as the controller knows them.
+func Devices(c *inventory.Cluster) []lbconfig.Device {
+	var devices []lbconfig.Device
+	for _, f5 := range c.ServingBigIPs() {
+		s := f5.Services
+		d := lbconfig.Device{Name: f5.Name, Partition: s.Partition}
+		for _, url := range s.URLs {
+			unit := lbconfig.Unit{Name: f5.Name, URL: url, CA: s.CA, User: s.User, Password: s.Password.Reveal()}
+			if len(s.URLs) > 1 {
+				unit.Name = strings.TrimPrefix(url, "https://")
+			}
+			d.Units = append(d.Units, unit)
+		}
+		for _, r := range s.Addresses {
+			d.Ranges = append(d.Ranges, lbconfig.Range(r))
+		}
+		devices = append(devices, d)
+	}
+	return devices
+}
+
+func secretRef() kube.Ref {
+	return kube.Ref{Key: kube.Key{Kind: "Secret", Namespace: "kube-system", Name: lbconfig.SecretName}, Version: "v1"}
+}
+
+// Settings returns the Secret with the settings of the loop, for an inventory that has a services block. uid returns
+// the cluster's UID, and is called only once the cluster exists.
+//
+// A BIG-IP that the Secret has and the inventory omits stays in it, so that a missing file cuts off no client.
+// Settings that the controller could not work with are not written.
+func Settings(c *inventory.Cluster, uid func() string, needs []plan.ID) resource.Object {
+	first, devices := c.ServingBigIPs()[0].Services, Devices(c)
+	secret := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "Secret", "type": "Opaque"}}
+	secret.SetNamespace(secretRef().Namespace)
+	secret.SetName(secretRef().Name)
+	secret.SetAnnotations(summary(first, devices))
+	kube.Own(secret)
+	return resource.Object{
+		Object: secret, Needs: needs, At: first.Where.Block.Ptr(), UsesKeys: true,
+		Complete: func(ctx context.Context, api *kube.Client, obj *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+			live, err := liveSettings(ctx, api)
+			if err != nil {
+				return nil, err
+			}
+			text, err := lbconfig.Config{
+				ClusterID: uid(), Default: first.DefaultClass, Members: lbconfig.Members(first.Members),
+				Devices: slices.Concat(devices, omitted(live.Devices, devices)),
+			}.Marshal()
+			obj = obj.DeepCopy()
+			obj.Object["data"] = map[string]any{lbconfig.SecretKey: base64.StdEncoding.EncodeToString(text)}
+			return obj, err
+		},
+		Before: func(ctx context.Context, w resource.Env) error { return checkChanges(ctx, w, devices, uid()) },
+	}
+}
+
+// summary returns annotations with the settings that are not secret. By them a plan names the BIG-IP whose settings
+// change, and a saved plan is found to be outdated.
+func summary(first *inventory.Services, devices []lbconfig.Device) map[string]string {
+	all := map[string]string{"drover.io/services": fmt.Sprintf("members %s, default class %t", first.Members, first.DefaultClass)}
+	for _, d := range devices {
+		text := fmt.Sprintf("partition %s, addresses %v", d.Partition, d.Ranges)
+		for _, u := range d.Units {
+			text += fmt.Sprintf(", %s at %s", u.User, u.URL)
+		}
+		all["bigip.drover.io/"+d.Name] = text
+	}
+	return all
+}
+
+// liveSettings returns the settings in the cluster. They are zero if there is no Secret, or one that the controller
+// cannot read either.
+func liveSettings(ctx context.Context, api *kube.Client) (lbconfig.Config, error) {
+	secret, err := api.Get(ctx, secretRef())
+	if secret == nil {
+		return lbconfig.Config{}, err
+	}
+	encoded, _, _ := unstructured.NestedString(secret.Object, "data", lbconfig.SecretKey)
+	text, _ := base64.StdEncoding.DecodeString(encoded)
+	config, _ := lbconfig.Parse(text)
+	return config, nil
+}
+
+// successor reports whether d takes the place of the device before: it has its name, or one of its units or addresses.
+func successor(d, before lbconfig.Device) bool {
+	return d.Name == before.Name ||
+		slices.ContainsFunc(d.Ranges, func(r lbconfig.Range) bool { return before.Contains(r.First) }) ||
+		slices.ContainsFunc(before.Ranges, func(r lbconfig.Range) bool { return d.Contains(r.First) }) ||
+		slices.ContainsFunc(d.Units, func(u lbconfig.Unit) bool {
+			return slices.ContainsFunc(before.Units, func(b lbconfig.Unit) bool { return u.URL == b.URL })
+		})
+}
+
+// omitted returns the live devices whose place no wanted one takes.
+func omitted(live, wanted []lbconfig.Device) []lbconfig.Device {
+	return slices.DeleteFunc(slices.Clone(live), func(before lbconfig.Device) bool {
+		return slices.ContainsFunc(wanted, func(d lbconfig.Device) bool { return successor(d, before) })
+	})
+}
+
+// checkChanges returns an error unless each device whose settings change can be used with the new ones, and they
+// strand no Service.
+func checkChanges(ctx context.Context, w resource.Env, devices []lbconfig.Device, uid string) error {
+	api, err := w.Cluster.API(ctx)
+	if err != nil {
+		return err
+	}
+	live, err := liveSettings(ctx, api)
+	if err != nil {
+		return err
+	}
+	services, err := listServices(ctx, api, live.Default)
+	if err != nil {
+		return err
+	}
+	if err := stranded(services, live.Devices, devices); err != nil {
+		return err
+	}
+	for _, d := range devices {
+		if slices.ContainsFunc(live.Devices, func(before lbconfig.Device) bool { return reflect.DeepEqual(before, d) }) {
+			continue
+		}
+		if _, err := Read(ctx, w.Cluster.Masters, d, uid); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stranded returns an error if a Service has an address that the wanted devices no longer have, or have in another
+// partition. Its clients would lose it.
+func stranded(services []Service, live, wanted []lbconfig.Device) error {
+	for _, before := range live {
+		if len(omitted([]lbconfig.Device{before}, wanted)) > 0 { // it stays as it is
+			continue
+		}
+		for _, s := range services {
+			address := s.AddressOn(before)
+			keeps := func(d lbconfig.Device) bool { return d.Contains(address) && d.Partition == before.Partition }
+			if address.IsValid() && !slices.ContainsFunc(wanted, keeps) {
+				return fmt.Errorf("the Service %s has %s in the partition %s of %s, and the inventory takes that away; "+
+					"fix: keep the address and the partition in the services block, or delete the Service first", s.Key, address, before.Partition, before.Name)
+			}
+		}
+	}
+	return nil
+}
