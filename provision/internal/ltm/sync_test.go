@@ -130,7 +130,9 @@ func TestPainOneBadObjectBlocksAllUpdates(t *testing.T) {
 	b := newBench(t, usual())
 	b.device.Refuse("_bad_", "_udp_")
 	b.refused(named("bad", 11, web(1)), "is refused")
-	b.refused(elaborate(1, 2), "is refused")
+	s := elaborate(1, 2)
+	slices.Reverse(s.Ports) // the one that is refused comes first
+	b.refused(s, "is refused")
 	b.expectMembers(1, 2)
 	if !b.sync(named("api", 12, web(1))).Exists {
 		t.Error("it does not exist")
@@ -192,10 +194,17 @@ func TestCutOffAtEveryWrite(t *testing.T) {
 
 func TestARestartOfTheDaemonsAtEveryRequestWritesNothingWrong(t *testing.T) {
 	b := newBench(t, usual())
+	intact := func() {
+		t.Helper()
+		if got := b.Services(); len(got) != 1 || len(got[0].Ports[0].Members) < 2 || !got[0].Address.IsValid() {
+			t.Fatalf("got %+v", got)
+		}
+	}
 	round := func() error {
 		if err := b.Load(t.Context()); err != nil {
 			return err
 		}
+		intact()
 		_, err := b.Sync(t.Context(), web(2, 3))
 		return err
 	}
@@ -214,9 +223,7 @@ func TestARestartOfTheDaemonsAtEveryRequestWritesNothingWrong(t *testing.T) {
 			})
 			b.expectWrites(func() {
 				_ = round()
-				if got := b.Services(); len(got) != 1 || len(got[0].Ports[0].Members) < 2 || !got[0].Address.IsValid() {
-					t.Fatalf("from request %d for %d: got %+v", n, length, got)
-				}
+				intact()
 				b.before.Store(nil)
 				b.device.Disturb(bigiptest.Running, 0)
 				b.must(round())
