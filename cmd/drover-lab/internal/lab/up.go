@@ -118,7 +118,7 @@ func (l Labs) prepareThisMachine(ctx context.Context, lab topology.Lab, o *UpOpt
 	if err := l.install(ctx, wanted); err != nil {
 		return err
 	}
-	images, err := l.imagesCached(lab)
+	images, err := imagesCached(l.Cache, lab)
 	if err != nil {
 		return err
 	}
