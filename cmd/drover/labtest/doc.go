@@ -36,6 +36,7 @@
 //	startup failures are reported with their cause         TestEvidence
 //	nodes are added and removed without an outage          TestNodesComeAndGo
 //	a node that is added, reset or moved serves clients    TestNodeServesWhenDone
+//	BIG-IPs serve Services of type LoadBalancer            TestServicesOnBigIPs
 //	a removed dead node cannot rejoin by itself            TestNodesComeAndGo
 //	Puppet can run drover and supply its inventory         TestPuppet
 //	the tests' own checks fail on a broken cluster         TestChecksCanFail

@@ -79,6 +79,8 @@ type shape struct {
 	// Snapshots are the attributes of the etcd block that are about snapshots.
 	Snapshots           string
 	CertificateLifetime string // drover's default when empty
+	// Services are the services blocks of routers, by their names.
+	Services map[string]string
 }
 
 func (s shape) masters() []string { return s.numbered("kube-master", s.Masters) }
@@ -199,6 +201,7 @@ artifacts {
     become = "none"
     {{$.shape.RouterAccess}}
   }
+  {{index $.shape.Services $name}}
 }
 {{end}}apiserver {
   extra_args = { {{range $k, $v := .shape.APIServerArgs}}"{{$k}}" = "{{$v}}" {{end}} }

@@ -17,23 +17,24 @@ func named(name, net string) lab {
 
 // The suites' labs; each has a /24 of its own.
 var (
-	oneLab     = named("dt-one", "10.94.0")
-	threeLab   = named("dt-three", "10.94.1")
-	killLab    = named("dt-kill", "10.94.2")
-	benchLab   = named("dt-bench", "10.94.3")
-	manualLab  = named("dt-manual", "10.94.4")
-	kubeadmLab = named("dt-kubeadm", "10.94.5")
-	secretsLab = named("dt-secrets", "10.94.7")
-	fanOutLab  = named("dt-fanout", "10.94.14")
-	portsLab   = named("dt-ports", "10.94.9")
-	worldsLab  = named("dt-worlds", "10.94.10")
-	mastersLab = named("dt-masters", "10.94.16")
-	nodesLab   = named("dt-nodes", "10.94.17")
-	harmLab    = named("dt-harm", "10.94.19")
-	oddLab     = named("dt-odd", "10.94.20")
-	servesLab  = named("dt-serves", "10.94.27")
-	puppetLab  = named("dt-puppet", "10.94.18")
-	truthLab   = named("dt-truth", "10.94.31")
+	oneLab      = named("dt-one", "10.94.0")
+	threeLab    = named("dt-three", "10.94.1")
+	killLab     = named("dt-kill", "10.94.2")
+	benchLab    = named("dt-bench", "10.94.3")
+	manualLab   = named("dt-manual", "10.94.4")
+	kubeadmLab  = named("dt-kubeadm", "10.94.5")
+	secretsLab  = named("dt-secrets", "10.94.7")
+	fanOutLab   = named("dt-fanout", "10.94.14")
+	portsLab    = named("dt-ports", "10.94.9")
+	worldsLab   = named("dt-worlds", "10.94.10")
+	mastersLab  = named("dt-masters", "10.94.16")
+	nodesLab    = named("dt-nodes", "10.94.17")
+	harmLab     = named("dt-harm", "10.94.19")
+	oddLab      = named("dt-odd", "10.94.20")
+	servesLab   = named("dt-serves", "10.94.27")
+	puppetLab   = named("dt-puppet", "10.94.18")
+	truthLab    = named("dt-truth", "10.94.31")
+	servicesLab = named("dt-services", "10.94.32")
 )
 
 var suite = labkit.Suite{
@@ -53,6 +54,7 @@ var suite = labkit.Suite{
 		servesLab.Lab,
 		puppetLab.Lab,
 		truthLab.Lab,
+		servicesLab.Lab,
 	},
 }
 
