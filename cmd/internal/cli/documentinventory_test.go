@@ -17,6 +17,11 @@ func TestDocumentedInventories(t *testing.T) {
 	if err := os.WriteFile(secret, []byte("s3cret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	certificate, err := filepath.Abs(filepath.Join(repository, "inventory/testdata/bigip.crt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := strings.NewReplacer("/etc/drover/bgp.secret", secret, "/etc/drover/bigip.secret", secret, "/etc/drover/bigip.crt", certificate)
 	seen := 0
 	for _, d := range documents(t) {
 		for _, f := range d.fences {
@@ -25,7 +30,7 @@ func TestDocumentedInventories(t *testing.T) {
 			}
 			seen++
 			// The lines before make the places in messages those in the document.
-			text := strings.Repeat("\n", f.line-1) + strings.ReplaceAll(f.code, "/etc/drover/bgp.secret", secret)
+			text := strings.Repeat("\n", f.line-1) + files.Replace(f.code)
 			name := filepath.Join(t.TempDir(), "page.hcl")
 			o := inventory.Options{Instead: map[string][]byte{name: []byte(text)}}
 			var c *inventory.Cluster

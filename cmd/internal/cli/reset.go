@@ -26,7 +26,8 @@ kube-proxy's rules, links and routes. It keeps OS packages, other files, current
 kernel settings, and anything mounted below drover's directories. It also keeps and
 lists etcd's snapshots and the API's audit log, unless --with-backups is given.
 Resetting the whole cluster removes its neighbors from the BIG-IPs that drover
-configures, but not their BGP process.
+configures, but not their BGP process. From a BIG-IP with a services block it first
+removes the cluster's virtual servers, pools, nodes and monitors, and nothing else.
 
 It shows what it would remove and asks for the cluster's name. It refuses if workloads
 run or may run there, unless --with-workloads is given. When only some masters are

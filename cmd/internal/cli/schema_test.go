@@ -44,7 +44,7 @@ func TestOutputsKeepToTheirSchemas(t *testing.T) {
 		}
 		return string(out)
 	}
-	commands := []string{"plan", "status", "bgp status", "lock show", "history", "preflight", "certs"}
+	commands := []string{"plan", "status", "bgp status", "lock show", "history", "preflight", "certs", "bigip services"}
 	schemas := map[string]string{}
 	for _, c := range commands {
 		schemas[c] = run(append(strings.Fields(c), "schema")...)

@@ -16,7 +16,7 @@ type Topic struct{ Name, Title string }
 // order returns the pages in reading order. Unlisted pages follow by name.
 func order() []string {
 	return []string{
-		"start", "runs", "ssh", "bigip", "passwords", "puppet", "puppetdb", "nodes", "masters", "upgrade",
+		"start", "runs", "ssh", "bigip", "services", "passwords", "puppet", "puppetdb", "nodes", "masters", "upgrade",
 		"controller", "certificates", "snapshots", "capacity", "artifacts", "recovery", "drift", "trouble", "lab",
 	}
 }
