@@ -140,7 +140,7 @@ esac
 `)
 	run := func(verb string) host.Result {
 		t.Helper()
-		argv := controlPlaneCommand(verb).Argv
+		argv := controlPlaneCommand(verb, nil).Argv
 		c := exec.Command(argv[0], append(slices.Clone(argv[1:4]), verb, started, "up", "down", "mute", "other")...)
 		c.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
 		out, err := c.CombinedOutput()
