@@ -59,8 +59,14 @@ func (c *cluster) forwardsNothing(t *testing.T) {
 	soon(c.clientsReachPods)(t)
 }
 
-// resetIsProvenAnew: the address block of the former Node, which is about to vanish, proves nothing.
+// resetIsProvenAnew: the address block of the former Node, which is about to vanish, proves nothing. Calico's
+// controllers are held, so that it does not vanish before apply looks.
 func (c *cluster) resetIsProvenAnew(t *testing.T) {
+	c.apply(t) // for a run of this step alone
+	host := c.kubectl(t, "get", "pods", "-n", "kube-system", "-l", "k8s-app=calico-kube-controllers", "-o", "jsonpath={.items[0].spec.nodeName}")
+	const controllers = " -f '^[^ ]*kube-controllers( |$)'"
+	c.ssh(t, host, "pkill -STOP"+controllers)
+	defer c.ssh(t, host, "pkill -CONT"+controllers+" || :") // they may have been restarted
 	if r := c.drover(t, "reset", newcomer, "--with-workloads", "--confirm", c.Name); r.Code != 0 {
 		t.Fatal(r)
 	}
