@@ -33,6 +33,7 @@ renews its own certificates. It reads no inventory.`,
 				o.Log = slog.New(slog.NewJSONHandler(a.streams.Err, nil))
 			}
 			debug.SetGCPercent(20) // it is idle nearly always, so memory counts more than processor time
+			runtime.GOMAXPROCS(2)  // each further processor costs memory for its caches
 			return controller.Run(c.Context(), o)
 		},
 	}
