@@ -74,6 +74,9 @@ func (d *device) failure(err error, served bool) notice {
 // serve returns what holds for the Service on this device now.
 func (d *device) serve(ctx context.Context, svc *corev1.Service) (notices []notice, err error) {
 	key, about := keyOf(svc), refer("Service", svc.ObjectMeta)
+	if d.outcome(svc).gone { // its type has changed back
+		d.conclude(svc, outcome{})
+	}
 	has, _ := d.state(key)
 	from := d.s.cachedBackends(key)
 	want, general := translate(svc, from)
