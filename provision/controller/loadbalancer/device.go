@@ -89,8 +89,7 @@ func (d *device) run(ctx context.Context) {
 	}
 }
 
-// watch reads the device again and again, and has all Services compared with what it finds. A large or slow device
-// is read less often.
+// watch reads the device again and again, and has all Services compared with what it finds.
 func (d *device) watch(ctx context.Context) {
 	for failing := false; ctx.Err() == nil; {
 		err := d.read(ctx, 0)
@@ -111,11 +110,11 @@ func (d *device) watch(ctx context.Context) {
 			d.queue.Add(key)
 		}
 		d.mu.Unlock()
-		if pause(ctx, max(d.s.timing.retry/4, 4*took)) && !failing {
+		if pause(ctx, stretch(d.s.timing.retry/4, took)) && !failing {
 			select {
 			case <-ctx.Done():
 			case <-d.doubt:
-			case <-time.After(max(d.s.timing.reload, 16*took)):
+			case <-time.After(stretch(d.s.timing.reload, took)):
 			}
 		}
 	}
@@ -129,6 +128,11 @@ func (d *device) recordUsable(err error) {
 		n = warning("Unusable", "%.800s", lasting(err))
 	}
 	d.s.report.state(about, d.Name, n)
+}
+
+// stretch lengthens an interval, up to six times, for a device whose last reading took long.
+func stretch(interval, took time.Duration) time.Duration {
+	return min(max(interval, 16*took), 6*interval)
 }
 
 // read reads all that the device has, unless the last reading is younger than maxAge.

@@ -42,10 +42,14 @@ type balancing struct {
 // New returns the loop, and registers its metrics. Without the Secret of package lbconfig, it has no metrics, logs
 // nothing, and watches nothing but that Secret.
 func New(env loop.Env) loop.Loop {
-	return newLoop(env, timing{
+	return newLoop(env, usualTiming())
+}
+
+func usualTiming() timing {
+	return timing{
 		permit: 4 * time.Second, recent: time.Second, save: time.Second,
 		reload: 10 * time.Second, stats: 10 * time.Second, retry: 4 * time.Second, explain: 30 * time.Second,
-	})
+	}
 }
 
 func newLoop(env loop.Env, t timing) *balancing {

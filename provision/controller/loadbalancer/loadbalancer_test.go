@@ -163,13 +163,9 @@ func TestAddresses(t *testing.T) {
 func TestAddressThatOthersHaveJustTaken(t *testing.T) {
 	w := newWorld(t, 1)
 	w.timing.reload = time.Hour
-	w.start().eventually("a reading that is no longer recent", func() bool {
+	w.start().eventually("a reading", func() bool {
 		s := w.loop.current.Load()
-		if s == nil {
-			return false
-		}
-		h := s.devices[0].healthNow()
-		return !h.read.IsZero() && time.Since(h.read) > 10*h.took
+		return s != nil && !s.devices[0].healthNow().read.IsZero()
 	})
 	must(w.bigips[0].Do("POST", "ltm/virtual", `{"name": "theirs", "partition": "k8s", "destination": "/k8s/192.0.0.1:443", "ipProtocol": "tcp"}`))
 	w.expose("web")

@@ -142,7 +142,7 @@ func (d *device) recent(ctx context.Context, svc *corev1.Service) error {
 	if h.err != nil {
 		return h.err
 	}
-	return d.read(ctx, max(d.s.timing.recent, 10*h.took))
+	return d.read(ctx, stretch(d.s.timing.recent, h.took))
 }
 
 // announce records what was written. Changes of members are routine, and only logged.

@@ -76,17 +76,18 @@ type world struct {
 	metrics *prometheus.Registry
 	loop    *balancing
 	stop    func()
+	limit   time.Duration // of each wait
 }
 
 // newWorld has independent BIG-IPs f5-0, f5-1 and so on, with the addresses 192.0.N.1 to 192.0.N.3. No loop runs yet.
 func newWorld(t testing.TB, devices int) *world {
 	api := fake.NewSimpleClientset()
 	w := &world{
-		t: t, fake: api, admin: api, api: api, journal: &journal{},
+		t: t, fake: api, admin: api, api: api, journal: &journal{}, limit: time.Minute,
 		config: lbconfig.Config{ClusterID: "one", Default: true, Members: lbconfig.Pods},
 		timing: timing{
-			permit: 10 * time.Millisecond, reload: 30 * time.Millisecond, stats: 30 * time.Millisecond, save: 30 * time.Millisecond,
-			retry: 80 * time.Millisecond, explain: time.Hour, ltm: ltm.Options{Hold: time.Millisecond},
+			permit: 10 * time.Millisecond, reload: 15 * time.Millisecond, stats: 30 * time.Millisecond, save: 30 * time.Millisecond,
+			retry: 40 * time.Millisecond, explain: time.Hour, ltm: ltm.Options{Hold: time.Millisecond},
 		},
 	}
 	for i := range devices {
@@ -219,7 +220,7 @@ func (w *world) endpoints(service string, pods ...string) {
 // until waits until got returns want.
 func (w *world) until(what, want string, got func() string) {
 	w.t.Helper()
-	if err := wait.For(w.t.Context(), wait.Condition{What: what, Limit: time.Minute, Every: 5 * time.Millisecond, Check: func(context.Context) error {
+	if err := wait.For(w.t.Context(), wait.Condition{What: what, Limit: w.limit, Every: 5 * time.Millisecond, Check: func(context.Context) error {
 		if now := got(); now != want {
 			return fmt.Errorf("got %q, want %q", now, want)
 		}
