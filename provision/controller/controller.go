@@ -51,8 +51,8 @@ func Defaults() Options {
 	}
 }
 
-// The times of the election. No loop is urgent, so they are twice those of Kubernetes' own controllers, which
-// halves the writes to etcd.
+// The times of the election. They are twice those of Kubernetes' own controllers, which halves the writes to etcd.
+// After a leader has died, the pools of the BIG-IPs stand still for that long; their monitors and readiness gates bridge it.
 const (
 	leaseDuration = 30 * time.Second
 	renewDeadline = 20 * time.Second
