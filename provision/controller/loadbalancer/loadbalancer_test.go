@@ -174,7 +174,7 @@ func TestAddressThatOthersHaveJustTaken(t *testing.T) {
 
 func TestNodesAsMembers(t *testing.T) {
 	w := newWorld(t, 1)
-	w.config.Members = lbconfig.Nodes
+	w.config.Members, w.timing.reload = lbconfig.Nodes, time.Hour
 	for _, n := range []string{"1", "2"} {
 		put(w, w.admin.CoreV1().Nodes(), newNode(n))
 	}
