@@ -149,7 +149,13 @@ func (c *cluster) losesNoRequest(t *testing.T, commands ...string) {
 		}
 		a := &asking{name: router + "-client asks " + address, to: []string{address}, client: c.clientAt(router + "-client"), amiss: then}
 		asked = append(asked, a)
-		wg.Go(func() { a.run(ctx) })
+		wg.Go(func() { // one request at a time: on a busy machine, more would queue up in this process and time out there
+			tick := time.NewTicker(loadEvery)
+			defer tick.Stop()
+			for ; ctx.Err() == nil; <-tick.C {
+				a.once(address)
+			}
+		})
 	}
 	for _, command := range commands {
 		c.kubectl(t, strings.Fields(command)...)
