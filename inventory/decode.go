@@ -154,7 +154,7 @@ func decodeBigIP(b *block) BigIP {
 	number(b, "max_routes", &f5.MaxRoutes, atLeastOne)
 	b.each(map[string]diag.Range{}, func(inner *block, first bool) {
 		if inner.spec.kind == servicesSpec.kind {
-			if s := decodeServices(inner, f5.PeerAddress); first {
+			if s := decodeServices(servicesBlock{inner}, f5.PeerAddress); first {
 				f5.Services = s
 			}
 			return

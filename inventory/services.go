@@ -102,8 +102,11 @@ var servicesSpec = blockSpec{
 	},
 }
 
+// servicesBlock reads the attributes that only a services block has.
+type servicesBlock struct{ *block }
+
 // decodeServices decodes the services block of the BIG-IP with this peer address.
-func decodeServices(b *block, peer netip.Addr) *Services {
+func decodeServices(b servicesBlock, peer netip.Addr) *Services {
 	s := &Services{Where: b.where, Members: MembersPods, DefaultClass: true, URLs: []string{"https://" + peer.String()}}
 	b.partition("partition", &s.Partition)
 	b.text("user", &s.User)
@@ -111,7 +114,7 @@ func decodeServices(b *block, peer netip.Addr) *Services {
 	b.addressRanges("addresses", &s.Addresses)
 	b.certificates("ca", &s.CA)
 	b.managementURLs("urls", &s.URLs)
-	choice(b, "members", &s.Members, MembersPods, MembersNodes)
+	choice(b.block, "members", &s.Members, MembersPods, MembersNodes)
 	b.flag("default_class", &s.DefaultClass)
 	return s
 }
@@ -119,7 +122,7 @@ func decodeServices(b *block, peer netip.Addr) *Services {
 var partitionName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]{0,63}$`)
 
 // partition reads the name of a partition other than Common, which all users of a BIG-IP share.
-func (b *block) partition(name string, dst *string) {
+func (b servicesBlock) partition(name string, dst *string) {
 	if !b.text(name, dst) || partitionName.MatchString(*dst) && *dst != "Common" {
 		return
 	}
@@ -132,7 +135,7 @@ func (b *block) partition(name string, dst *string) {
 }
 
 // filledTexts reads a list of strings that is not empty. It returns nil if the list is unset or wrong.
-func (b *block) filledTexts(name string) []string {
+func (b servicesBlock) filledTexts(name string) []string {
 	list, ok := b.texts(name)
 	if !ok {
 		return nil
@@ -144,7 +147,7 @@ func (b *block) filledTexts(name string) []string {
 }
 
 // addressRanges reads a list of ranges. If one is wrong, none is stored, so that indexes match the inventory.
-func (b *block) addressRanges(name string, dst *[]AddressRange) {
+func (b servicesBlock) addressRanges(name string, dst *[]AddressRange) {
 	var ranges []AddressRange
 	for i, text := range b.filledTexts(name) {
 		ranges = append(ranges, b.asRange(name, text, b.where.AtElement(name, i)))
@@ -155,7 +158,7 @@ func (b *block) addressRanges(name string, dst *[]AddressRange) {
 }
 
 // asRange parses FIRST-LAST, an address or a network. If text is invalid, it reports a problem and returns zero.
-func (b *block) asRange(name, text string, at diag.Range) AddressRange {
+func (b servicesBlock) asRange(name, text string, at diag.Range) AddressRange {
 	var r AddressRange
 	if strings.Contains(text, "/") {
 		network := b.asCIDR(name, text, at)
@@ -190,7 +193,7 @@ func (b *block) asRange(name, text string, at diag.Range) AddressRange {
 }
 
 // managementURLs reads a list of https://HOST[:PORT].
-func (b *block) managementURLs(name string, dst *[]string) {
+func (b servicesBlock) managementURLs(name string, dst *[]string) {
 	list := b.filledTexts(name)
 	for i, text := range list {
 		list[i] = strings.TrimRight(text, "/")
@@ -214,7 +217,7 @@ func (b *block) managementURLs(name string, dst *[]string) {
 
 // certificates reads certificates in PEM. They are public, so the value may come from file(), whose result counts
 // as secret. Only the certificates are stored: text around them is dropped, and a key is a mistake.
-func (b *block) certificates(name string, dst *string) {
+func (b servicesBlock) certificates(name string, dst *string) {
 	v, ok := b.evaluate(name)
 	if !ok {
 		return
