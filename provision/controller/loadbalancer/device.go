@@ -78,7 +78,7 @@ func newDevice(s *session, c lbconfig.Device) (*device, error) {
 func (d *device) run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { d.queue.work(ctx, workers, d.reconcile) })
-	all.Go(func() { d.repeat(ctx, d.s.timing.save, "changes are not saved or synced", d.balancer.Save) })
+	all.Go(func() { d.repeat(ctx, d.s.timing.save, "changes are not saved or synced", d.save) })
 	all.Go(func() { d.repeat(ctx, d.s.timing.stats, "the traffic cannot be read", d.measure) })
 	d.watch(ctx)
 	all.Wait()
@@ -122,12 +122,29 @@ func (d *device) watch(ctx context.Context) {
 
 // recordUsable records on the Secret whether the device could be read, for `drover status`.
 func (d *device) recordUsable(err error) {
-	about := &corev1.ObjectReference{APIVersion: "v1", Kind: "Secret", Namespace: "kube-system", Name: lbconfig.SecretName, FieldPath: d.Name}
 	n := normal("Usable", "%s can be read", d.Name)
 	if err != nil {
 		n = warning("Unusable", "%.800s", lasting(err))
 	}
-	d.s.report.state(about, d.Name, n)
+	d.record(d.Name, n)
+}
+
+// save saves and syncs. It records on the Secret whether the standby units of a group have the changes.
+func (d *device) save(ctx context.Context) error {
+	err := d.balancer.Save(ctx)
+	switch {
+	case len(d.Units) == 1 || errors.Is(err, icontrol.ErrUnavailable) || ctx.Err() != nil:
+	case errors.Is(err, ltm.ErrNotSynced):
+		d.record(d.Name+lbconfig.SyncSuffix, warning("NotSynced", "%.800s", lasting(err)))
+	default:
+		d.record(d.Name+lbconfig.SyncSuffix, normal("Synced", "nothing keeps %s from being synced", d.Name))
+	}
+	return err
+}
+
+// record says on the Secret what holds for a field path.
+func (d *device) record(path string, n notice) {
+	d.s.report.state(&corev1.ObjectReference{APIVersion: "v1", Kind: "Secret", Namespace: "kube-system", Name: lbconfig.SecretName, FieldPath: path}, path, n)
 }
 
 // stretch lengthens an interval, up to six times, for a device whose last reading took long.

@@ -13,16 +13,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/ltm"
 )
 
-// serves reports whether a Service, which may be nil, is to be on the devices. One that was served as the cluster's
-// default stays so when the setting changes: its class cannot be set afterwards.
+// serves reports whether a Service, which may be nil, is to be on the devices.
 func serves(c lbconfig.Config, s *corev1.Service) bool {
-	switch {
-	case s == nil || s.Spec.Type != corev1.ServiceTypeLoadBalancer || s.DeletionTimestamp != nil:
-		return false
-	case s.Spec.LoadBalancerClass != nil:
-		return *s.Spec.LoadBalancerClass == lbconfig.Class
-	}
-	return c.Default || hasFinalizer(s)
+	return s != nil && s.DeletionTimestamp == nil && c.Owns(s)
 }
 
 func hasFinalizer(s *corev1.Service) bool {
@@ -111,7 +104,7 @@ func sourceRanges(s *corev1.Service) (ranges []netip.Prefix, notices []notice) {
 }
 
 // plainPath matches the paths that are safe in the request of a monitor.
-var plainPath = regexp.MustCompile(`^/[A-Za-z0-9/._~?=&%-]{0,200}$`)
+var plainPath = regexp.MustCompile(`^/[A-Za-z0-9/._~?=&%-]*$`)
 
 func monitorOf(s *corev1.Service) (m ltm.Monitor, valid bool) {
 	text := s.Annotations[lbconfig.AnnotationMonitor]
@@ -119,7 +112,7 @@ func monitorOf(s *corev1.Service) (m ltm.Monitor, valid bool) {
 	case "", ltm.MonitorTCP, ltm.MonitorICMP, ltm.MonitorNone:
 		return ltm.Monitor{Kind: kind}, true
 	}
-	if !plainPath.MatchString(text) {
+	if len(text) > 201 || !plainPath.MatchString(text) {
 		return ltm.Monitor{}, false
 	}
 	return ltm.Monitor{Kind: ltm.MonitorHTTP, Path: text}, true

@@ -21,7 +21,7 @@ func (a *assessor) bigIPFaults() (faults []string) {
 		switch _, waived := a.Cluster.Preflight.Waiver(unreachableCheck, f5.Name); {
 		case waived:
 		case c.Err != nil:
-			a.warnUnobserved(fmt.Sprintf("%s could not try whether it reaches the service address %s: %v; fix: give it bash and timeout, or waive the check %s for it",
+			a.warnUnobserved(fmt.Sprintf("%s could not try whether it reaches the service address %s: %v; fix: if it lacks bash or timeout, waive the check %s for it",
 				f5.Name, c.To, c.Err, unreachableCheck))
 		case c.Failed > 0:
 			faults = append(faults, fmt.Sprintf("%s: %d of %d connections from it to the service address %s fail; "+

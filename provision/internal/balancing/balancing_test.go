@@ -1,6 +1,9 @@
 package balancing
 
 import (
+	"encoding/pem"
+	"net"
+	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
@@ -9,8 +12,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/plan"
 )
 
 func address(n byte) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, n}) }
@@ -42,6 +49,56 @@ func TestChangesOfTheInventory(t *testing.T) {
 	}
 }
 
+func TestAnAddressStaysOnItsBigIP(t *testing.T) {
+	a, b := device("a", "https://a", "p", 10, 19), device("b", "https://b", "p", 20, 29)
+	services := []Service{{Addresses: []netip.Addr{address(19), address(20)}}}
+	for name, wanted := range map[string][]lbconfig.Device{
+		"moved":  {device("a", "https://a", "p", 10, 18), device("b", "https://b", "p", 19, 29)},
+		"merged": {device("a", "https://a", "p", 10, 29)},
+	} {
+		if stranded(services, []lbconfig.Device{a, b}, wanted) == nil {
+			t.Errorf("%s: it is not refused", name)
+		}
+	}
+}
+
+// The user may not save, and the first run is cut off before the last node is deleted.
+func TestRemovalIsFinished(t *testing.T) {
+	f5 := bigiptest.New(bigiptest.Options{AssumeUp: true})
+	f5.AddPartition("p")
+	f5.AddUser("drover", "password", bigiptest.Manager, "p")
+	server := httptest.NewTLSServer(f5)
+	defer server.Close()
+	d := device("a", server.URL, "p", 10, 19)
+	d.Units[0].User, d.Units[0].Password = "drover", "password"
+	d.Units[0].CA = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	access := &cluster.Client{Masters: cluster.Masters{{Name: "m1", Dial: new(net.Dialer).DialContext}}}
+	err := with(t.Context(), access.Masters, d, "uid", func(b *ltm.Balancer) error {
+		members := []ltm.Member{{Addr: netip.MustParseAddrPort("10.100.0.1:80")}}
+		_, err := b.Sync(t.Context(), ltm.Service{Namespace: "shop", Name: "web", Address: address(10), Ports: []ltm.Port{{Protocol: ltm.TCP, Port: 80, Members: members}}})
+		f5.FailWrite(4, false) // after the virtual server, the pool and the monitor
+		_ = b.Remove(t.Context(), "shop", "web")
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	step := Removed(d, "uid", nil)
+	expect := func(want string) {
+		t.Helper()
+		if got, err := step.ReadState(t.Context(), resource.Observation{Cluster: access}); err != nil || got["services"] != want {
+			t.Fatalf("got %v, %v; want %q", got, err, want)
+		}
+	}
+	expect("1 unused node")
+	var note string
+	err = step.Perform(t.Context(), resource.Env{Cluster: access, Note: func(text string) { note = text }}, plan.Change{})
+	if err != nil || !strings.Contains(note, "save it on the BIG-IP") {
+		t.Errorf("got %v and the note %q", err, note)
+	}
+	expect("no virtual servers")
+}
+
 func TestFaults(t *testing.T) {
 	c := &inventory.Cluster{BigIPs: []inventory.BigIP{{Name: "a", Services: &inventory.Services{
 		Addresses: []inventory.AddressRange{{First: address(10), Last: address(19)}},
@@ -67,6 +124,7 @@ func TestFaults(t *testing.T) {
 		"held by them": {one(Service{Created: old, Deleted: old, finalizers: []string{"example.net/x"}}), ""},
 		"omitted":      {Found{Omitted: []string{"b"}}, "b: the controller goes on"},
 		"unusable":     {Found{Unusable: unusable([]corev1.Event{good, bad, event(corev1.EventTypeNormal, "b")})}, "a: the controller cannot use it"},
+		"not synced":   {Found{Unusable: unusable([]corev1.Event{event(corev1.EventTypeWarning, "a"+lbconfig.SyncSuffix), good})}, "a: its standby unit lacks"},
 		"usable again": {Found{Unusable: unusable([]corev1.Event{bad, good})}, ""},
 	} {
 		got := strings.Join(test.found.Faults(c, now), "\n")

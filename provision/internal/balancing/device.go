@@ -28,6 +28,7 @@ const (
 type Held struct {
 	Services []ltm.State  // of the cluster
 	Taken    []netip.Addr // addresses that others use
+	Unused   int          // nodes of the cluster that no pool uses
 }
 
 // Read asks a device what it has for the cluster with this UID. It changes nothing. Its error names the device and a
@@ -37,7 +38,7 @@ func Read(ctx context.Context, masters cluster.Masters, d lbconfig.Device, uid s
 	defer cancel()
 	err = with(ctx, masters, d, uid, func(b *ltm.Balancer) error {
 		err := b.Load(ctx)
-		held = Held{b.Services(), b.Taken()}
+		held = Held{b.Services(), b.Taken(), b.UnusedNodes()}
 		return err
 	})
 	return held, err
@@ -103,15 +104,25 @@ func Removed(d lbconfig.Device, uid string, needs []plan.ID) resource.Step {
 			if err != nil {
 				return nil, fmt.Errorf("%w; or remove its services block, and the cluster's objects stay on it", err)
 			}
-			if len(held.Services) == 0 {
-				return empty, nil
+			switch {
+			case len(held.Services) > 0:
+				return plan.State{"services": "the virtual servers of " + listing.Count(len(held.Services), "Service")}, nil
+			case held.Unused > 0: // a run was cut off
+				return plan.State{"services": listing.Count(held.Unused, "unused node")}, nil
 			}
-			return plan.State{"services": "the virtual servers of " + listing.Count(len(held.Services), "Service")}, nil
+			return empty, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			ctx, cancel := context.WithTimeout(ctx, removeLimit)
 			defer cancel()
-			return with(ctx, w.Cluster.Masters, d, uid, func(b *ltm.Balancer) error { return b.RemoveAll(ctx) })
+			return with(ctx, w.Cluster.Masters, d, uid, func(b *ltm.Balancer) error {
+				err := b.RemoveAll(ctx)
+				if errors.Is(err, ltm.ErrNotSaved) { // all is deleted, and a further run could not tell
+					w.AddNote(fmt.Sprintf("%s: %v", d.Name, err))
+					return nil
+				}
+				return err
+			})
 		},
 	}
 }

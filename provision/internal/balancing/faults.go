@@ -30,6 +30,9 @@ func (f Found) Faults(c *inventory.Cluster, now time.Time) (faults []string) {
 			faults = append(faults, fmt.Sprintf("%s: the controller cannot use it, so its pools do not follow the pods: %s; "+
 				"fix: correct that on the BIG-IP, or in its services block and run `drover apply`; `drover bigip services` tries it now", d.Name, why))
 		}
+		if why, is := f.Unusable[d.Name+lbconfig.SyncSuffix]; is {
+			faults = append(faults, fmt.Sprintf("%s: its standby unit lacks changes of Services, so redundancy is gone; fix: see to this: %s", d.Name, why))
+		}
 	}
 	for _, s := range f.Services {
 		text := s.fault(devices, now)

@@ -40,8 +40,8 @@ func (s Service) AddressOn(d lbconfig.Device) netip.Addr {
 	return netip.Addr{}
 }
 
-// listServices returns the Services of the loop's class. Those without a class count if it is the default, or was.
-func listServices(ctx context.Context, api *kube.Client, isDefault bool) ([]Service, error) {
+// listServices returns the Services that are the loop's with these settings.
+func listServices(ctx context.Context, api *kube.Client, settings lbconfig.Config) ([]Service, error) {
 	all, err := api.List(ctx, schema.GroupKind{Kind: "Service"})
 	if err != nil {
 		return nil, err
@@ -52,9 +52,7 @@ func listServices(ctx context.Context, api *kube.Client, isDefault bool) ([]Serv
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(item.Object, &s); err != nil {
 			return nil, fmt.Errorf("read the Service %s/%s: %w", item.GetNamespace(), item.GetName(), err)
 		}
-		class := s.Spec.LoadBalancerClass
-		served := class != nil && *class == lbconfig.Class || class == nil && (isDefault || slices.Contains(s.Finalizers, lbconfig.Finalizer))
-		if s.Spec.Type != corev1.ServiceTypeLoadBalancer || !served {
+		if !settings.Owns(&s) {
 			continue
 		}
 		service := Service{Key: ltm.Key{Namespace: s.Namespace, Name: s.Name}, Created: s.CreationTimestamp.Time, uid: s.UID, finalizers: s.Finalizers}
@@ -77,7 +75,8 @@ type Found struct {
 	Services []Service
 	// Omitted names the BIG-IPs that the controller serves although the inventory has no services block for them.
 	Omitted []string
-	// Unusable has the controller's reason, by the name of each BIG-IP that it could not read when it last said so.
+	// Unusable has the controller's reason, by the name of each BIG-IP that it could not read when it last said so. The
+	// name with lbconfig.SyncSuffix has the reason why its group is not synced.
 	Unusable map[string]string
 }
 
@@ -95,7 +94,7 @@ func Find(ctx context.Context, access *cluster.Client, c *inventory.Cluster) Fou
 	for _, d := range omitted(live.Devices, Devices(c)) {
 		f.Omitted = append(f.Omitted, d.Name)
 	}
-	if f.Services, err = listServices(ctx, api, c.ServingBigIPs()[0].Services.DefaultClass); err != nil {
+	if f.Services, err = listServices(ctx, api, lbconfig.Config{Default: c.ServingBigIPs()[0].Services.DefaultClass, Devices: Devices(c)}); err != nil {
 		return Found{Err: err}
 	}
 	events, err := api.EventsBy(ctx, manifests.ControllerName, "Service")

@@ -102,12 +102,26 @@ func liveSettings(ctx context.Context, api *kube.Client) (lbconfig.Config, error
 
 // successor reports whether d takes the place of the device before: it has its name, or one of its units or addresses.
 func successor(d, before lbconfig.Device) bool {
-	return d.Name == before.Name ||
+	return same(d, before) ||
 		slices.ContainsFunc(d.Ranges, func(r lbconfig.Range) bool { return before.Contains(r.First) }) ||
-		slices.ContainsFunc(before.Ranges, func(r lbconfig.Range) bool { return d.Contains(r.First) }) ||
-		slices.ContainsFunc(d.Units, func(u lbconfig.Unit) bool {
-			return slices.ContainsFunc(before.Units, func(b lbconfig.Unit) bool { return u.URL == b.URL })
-		})
+		slices.ContainsFunc(before.Ranges, func(r lbconfig.Range) bool { return d.Contains(r.First) })
+}
+
+// same reports whether two devices have their name or a unit in common.
+func same(a, b lbconfig.Device) bool {
+	return a.Name == b.Name || slices.ContainsFunc(a.Units, func(u lbconfig.Unit) bool {
+		return slices.ContainsFunc(b.Units, func(v lbconfig.Unit) bool { return u.URL == v.URL })
+	})
+}
+
+// heirs returns the wanted devices that may keep the addresses of a live one: itself, or else any that is new.
+func heirs(before lbconfig.Device, live, wanted []lbconfig.Device) []lbconfig.Device {
+	if itself := slices.DeleteFunc(slices.Clone(wanted), func(d lbconfig.Device) bool { return !same(d, before) }); len(itself) > 0 {
+		return itself
+	}
+	return slices.DeleteFunc(slices.Clone(wanted), func(d lbconfig.Device) bool {
+		return slices.ContainsFunc(live, func(other lbconfig.Device) bool { return same(d, other) })
+	})
 }
 
 // omitted returns the live devices whose place no wanted one takes.
@@ -128,7 +142,7 @@ func checkChanges(ctx context.Context, w resource.Env, devices []lbconfig.Device
 	if err != nil {
 		return err
 	}
-	services, err := listServices(ctx, api, live.Default)
+	services, err := listServices(ctx, api, live)
 	if err != nil {
 		return err
 	}
@@ -147,7 +161,7 @@ func checkChanges(ctx context.Context, w resource.Env, devices []lbconfig.Device
 }
 
 // stranded returns an error if a Service has an address that the wanted devices no longer have, or have in another
-// partition. Its clients would lose it.
+// partition or on another BIG-IP. Its clients would lose it.
 func stranded(services []Service, live, wanted []lbconfig.Device) error {
 	for _, before := range live {
 		if len(omitted([]lbconfig.Device{before}, wanted)) > 0 { // it stays as it is
@@ -156,7 +170,7 @@ func stranded(services []Service, live, wanted []lbconfig.Device) error {
 		for _, s := range services {
 			address := s.AddressOn(before)
 			keeps := func(d lbconfig.Device) bool { return d.Contains(address) && d.Partition == before.Partition }
-			if address.IsValid() && !slices.ContainsFunc(wanted, keeps) {
+			if address.IsValid() && !slices.ContainsFunc(heirs(before, live, wanted), keeps) {
 				return fmt.Errorf("the Service %s has %s in the partition %s of %s, and the inventory takes that away; "+
 					"fix: keep the address and the partition in the services block, or delete the Service first", s.Key, address, before.Partition, before.Name)
 			}

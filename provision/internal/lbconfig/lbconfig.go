@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/droverctl/drover/manifests"
 )
@@ -14,6 +17,10 @@ const (
 	SecretName = manifests.LoadBalancerSecret
 	SecretKey  = "config.json"
 )
+
+// SyncSuffix follows the name of a Device in the field path of the Secret's Events that are about the sync of its group.
+// Those with the name alone say whether it can be read.
+const SyncSuffix = "/sync"
 
 // The names that the loop reads on objects, or puts on them.
 const (
@@ -91,6 +98,25 @@ func (d Device) Contains(a netip.Addr) bool {
 		}
 	}
 	return false
+}
+
+// Owns reports whether a Service is the loop's. One without a class is if the loop is the default, unless another load
+// balancer has given it an address. It stays so when that setting changes: its class cannot be set afterwards.
+func (c Config) Owns(s *corev1.Service) bool {
+	switch {
+	case s.Spec.Type != corev1.ServiceTypeLoadBalancer:
+		return false
+	case s.Spec.LoadBalancerClass != nil:
+		return *s.Spec.LoadBalancerClass == Class
+	case slices.Contains(s.Finalizers, Finalizer):
+		return true
+	}
+	ours := func(ingress corev1.LoadBalancerIngress) bool {
+		a, err := netip.ParseAddr(ingress.IP)
+		return err == nil && slices.ContainsFunc(c.Devices, func(d Device) bool { return d.Contains(a) })
+	}
+	ingress := s.Status.LoadBalancer.Ingress
+	return c.Default && (len(ingress) == 0 || slices.ContainsFunc(ingress, ours))
 }
 
 // Marshal returns the value of SecretKey. Equal settings give equal bytes.

@@ -100,6 +100,13 @@ func (b *Balancer) Taken() []netip.Addr {
 	return slices.SortedFunc(maps.Keys(b.others.taken), netip.Addr.Compare)
 }
 
+// UnusedNodes returns how many of the cluster's nodes the last Load has found in no pool. Save deletes them.
+func (b *Balancer) UnusedNodes() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.leftover)
+}
+
 // active returns the unit that carries the traffic.
 func (b *Balancer) active(ctx context.Context) (*icontrol.Client, error) {
 	if len(b.units) == 0 {

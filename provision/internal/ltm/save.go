@@ -22,6 +22,9 @@ const (
 // could not be saved, or not be synced to the peers. A user with the role Manager may be denied both.
 const ErrNotSaved = failure("the changes are in effect, but may not last")
 
+// ErrNotSynced is part of an error with ErrNotSaved if the peers lack the changes.
+const ErrNotSynced = failure("the group is not synced")
+
 type failure string
 
 func (f failure) Error() string { return string(f) }
@@ -70,7 +73,9 @@ func (b *Balancer) persist(ctx context.Context, unit *icontrol.Client, pause tim
 	b.mu.Unlock()
 	if sync {
 		synced, err := syncGroup(ctx, unit)
-		sync, failures = !synced, append(failures, err)
+		if sync = !synced; err != nil {
+			failures = append(failures, fmt.Errorf("%w: %w", ErrNotSynced, err))
+		}
 	}
 	if save {
 		err := unit.Save(ctx)
