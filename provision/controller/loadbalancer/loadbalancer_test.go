@@ -128,6 +128,15 @@ func TestPair(t *testing.T) {
 	w.awaitServed(1, "192.0.0.1:80>1")
 }
 
+func TestPairThatCannotBeSynced(t *testing.T) {
+	w := newWorld(t, 1)
+	w.config.Devices[0].Units = append(w.config.Devices[0].Units, w.unit(bigiptest.Options{AssumeUp: true}))
+	bigiptest.Pair(w.bigips[0], w.bigips[1], bigiptest.PairOptions{})
+	must(w.bigips[1].Do("POST", "ltm/pool", `{"name": "theirs"}`))
+	w.start().expose("web")
+	w.awaitText("NotSynced")
+}
+
 func TestAddresses(t *testing.T) {
 	w := newWorld(t, 1)
 	w.expose("other", func(s *corev1.Service) {

@@ -2,6 +2,7 @@ package loadbalancer
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -52,18 +53,25 @@ func expectEnd(t *testing.T, got, want string) {
 }
 
 func TestWhichServicesAreServed(t *testing.T) {
+	at := func(address string) func(*corev1.Service) {
+		return func(s *corev1.Service) { s.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{IP: address}} }
+	}
+	first := netip.MustParseAddr("192.0.0.1")
+	devices := []lbconfig.Device{{Ranges: []lbconfig.Range{{First: first, Last: first}}}}
 	for name, c := range map[string]struct {
 		edit             func(*corev1.Service)
 		asDefault, asNot bool
 	}{
-		"no class":      {func(*corev1.Service) {}, true, false},
-		"served before": {func(s *corev1.Service) { s.Finalizers = []string{lbconfig.Finalizer} }, true, true},
-		"our class":     {func(s *corev1.Service) { s.Spec.LoadBalancerClass = new(lbconfig.Class) }, true, true},
-		"another class": {func(s *corev1.Service) { s.Spec.LoadBalancerClass = new("other") }, false, false},
-		"another type":  {func(s *corev1.Service) { s.Spec.Type = corev1.ServiceTypeNodePort }, false, false},
+		"no class":                             {func(*corev1.Service) {}, true, false},
+		"served before":                        {func(s *corev1.Service) { s.Finalizers = []string{lbconfig.Finalizer} }, true, true},
+		"our class":                            {func(s *corev1.Service) { s.Spec.LoadBalancerClass = new(lbconfig.Class) }, true, true},
+		"another class":                        {func(s *corev1.Service) { s.Spec.LoadBalancerClass = new("other") }, false, false},
+		"another's":                            {at("198.51.100.1"), false, false},
+		"ours, replaced without the finalizer": {at("192.0.0.1"), true, false},
+		"another type":                         {func(s *corev1.Service) { s.Spec.Type = corev1.ServiceTypeNodePort }, false, false},
 	} {
 		s := slimService(newService("web", c.edit))
-		if a, b := serves(lbconfig.Config{Default: true}, s), serves(lbconfig.Config{}, s); a != c.asDefault || b != c.asNot {
+		if a, b := serves(lbconfig.Config{Default: true, Devices: devices}, s), serves(lbconfig.Config{Devices: devices}, s); a != c.asDefault || b != c.asNot {
 			t.Errorf("%s: served as the default: %t, otherwise: %t", name, a, b)
 		}
 	}
