@@ -2,8 +2,6 @@ package labtest
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,7 +14,6 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
-	examples "github.com/droverctl/drover/examples/lab"
 )
 
 // A Service of type LoadBalancer is served by each BIG-IP, follows its pods, and leaves nothing behind.
@@ -36,11 +33,13 @@ func TestServicesOnBigIPs(t *testing.T) {
 	}{
 		{"kubectl expose", false, c.exposed},
 		{"UDP", false, c.datagramsAnswered},
-		{"a rolling deployment", false, func(t *testing.T) { c.losesNoRequest(t, "rollout restart deployment/web") }},
+		{"a rolling deployment", false, func(t *testing.T) { c.losesNoRequest(t, c.rolledOut("rollout restart deployment/web")) }},
 		{"drover shows them", false, c.servicesShown},
 		{"more pods and fewer", true, func(t *testing.T) {
-			c.losesNoRequest(t, "scale deployment/web --replicas=6", "scale deployment/web --replicas=2")
+			c.losesNoRequest(t, c.rolledOut("scale deployment/web --replicas=6"), c.rolledOut("scale deployment/web --replicas=2"))
 		}},
+		{"a management API that is away", true, func(t *testing.T) { c.losesNoRequest(t, c.apiAway) }},
+		{"restarts", true, func(t *testing.T) { c.losesNoRequest(t, c.restartsWriteNothing) }},
 		{"mistakes in the inventory", true, c.servicesOutlastMistakes},
 		{"a Service without address", true, c.unservedIsNamed},
 		{"a BIG-IP that the controller cannot reach", true, c.unusableIsNamed},
@@ -133,9 +132,50 @@ func (c *cluster) datagramsAnswered(t *testing.T) {
 	})
 }
 
-// losesNoRequest runs commands of kubectl while clients behind each router ask. After each it waits until the pods
-// that it ends are gone.
-func (c *cluster) losesNoRequest(t *testing.T, commands ...string) {
+// rolledOut returns a step that runs a command of kubectl, and waits until the pods that it ends are gone.
+func (c *cluster) rolledOut(command string) func(*testing.T) {
+	return func(t *testing.T) {
+		c.kubectl(t, strings.Fields(command)...)
+		c.kubectl(t, "rollout", "status", "deployment/web", "--timeout=120s", "--request-timeout=130s")
+		labkit.Await(t, time.Minute, "the former pods to be gone", func() error {
+			if ending := c.kubectl(t, "get", "pods", "-l", "app=web", "-o", "jsonpath={.items[*].metadata.deletionTimestamp}"); ending != "" {
+				return errors.New("some are being deleted")
+			}
+			return nil
+		})
+	}
+}
+
+// apiAway begins a rollout while the management API of one router is away for a minute.
+func (c *cluster) apiAway(t *testing.T) {
+	c.Must(t, "bigip", "f5-a", "api", "away")
+	c.kubectl(t, "rollout", "restart", "deployment/web")
+	time.Sleep(time.Minute)
+	c.Must(t, "bigip", "f5-a", "api", "running")
+	c.rolledOut("get deployment/web")(t)
+}
+
+// restartsWriteNothing kills the controller, and restarts the daemons of a router at the same time.
+func (c *cluster) restartsWriteNothing(t *testing.T) {
+	writes := func() []string {
+		return slices.DeleteFunc(strings.Split(c.Must(t, "bigip", "f5-a", "writes"), "\n"), func(w string) bool { return !strings.Contains(w, "ltm/") })
+	}
+	c.servicesShown(t)
+	before := writes()
+	c.ssh(t, "kube-master-1", "systemctl kill -s KILL drover-controller")
+	c.Must(t, "bigip", "f5-a", "restart", "40s")
+	labkit.Await(t, 2*time.Minute, "the controller to have read f5-a", func() error {
+		_, err := c.try(t.Context(), "kube-master-1", `curl -fsS http://127.0.0.1:10271/metrics | grep -F 'drover_bigip_up{bigip="f5-a"} 1'`)
+		return err
+	})
+	c.servicesShown(t)
+	if after := writes(); len(before) == 0 || !slices.Equal(before, after) {
+		t.Errorf("%d writes before, and now:\n%s", len(before), strings.Join(after, "\n"))
+	}
+}
+
+// losesNoRequest makes changes while clients behind each router ask.
+func (c *cluster) losesNoRequest(t *testing.T, changes ...func(*testing.T)) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	stop := func() { cancel(); wg.Wait() }
@@ -149,23 +189,10 @@ func (c *cluster) losesNoRequest(t *testing.T, commands ...string) {
 		}
 		a := &asking{name: router + "-client asks " + address, to: []string{address}, client: c.clientAt(router + "-client"), amiss: then}
 		asked = append(asked, a)
-		wg.Go(func() { // one request at a time: on a busy machine, more would queue up in this process and time out there
-			tick := time.NewTicker(loadEvery)
-			defer tick.Stop()
-			for ; ctx.Err() == nil; <-tick.C {
-				a.once(address)
-			}
-		})
+		wg.Go(func() { a.run(ctx) })
 	}
-	for _, command := range commands {
-		c.kubectl(t, strings.Fields(command)...)
-		c.kubectl(t, "rollout", "status", "deployment/web", "--timeout=90s", "--request-timeout=100s")
-		labkit.Await(t, time.Minute, "the former pods to be gone", func() error {
-			if ending := c.kubectl(t, "get", "pods", "-l", "app=web", "-o", "jsonpath={.items[*].metadata.deletionTimestamp}"); ending != "" {
-				return errors.New("some are being deleted")
-			}
-			return nil
-		})
+	for _, change := range changes {
+		change(t)
 	}
 	stop()
 	for _, a := range asked {
@@ -281,23 +308,9 @@ func (c *cluster) onlyOthersLeft(t *testing.T) error {
 // manage sends a request for a collection of tm/ltm to a router's management API, as its administrator.
 func (c *cluster) manage(t *testing.T, router, method, collection, body string) []byte {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, "https://"+c.address(router)+"/mgmt/tm/ltm/"+collection, strings.NewReader(body))
+	answer, err := labkit.Manage(t.Context(), "https://"+c.address(router), "admin", method, "ltm/"+collection, body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	req.SetBasicAuth("admin", labkit.BigIPPassword)
-	req.Header.Set("Content-Type", "application/json")
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(examples.BigIPCA))
-	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots}}}
-	resp, err := client.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("%s %s: %s %s %v", method, req.URL, resp.Status, answer, err)
-	}
-	return answer
+	return []byte(answer)
 }
