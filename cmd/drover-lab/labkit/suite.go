@@ -213,15 +213,6 @@ func Seed(t testing.TB) int64 {
 	return n
 }
 
-// InTurn skips the test unless seed % of == nth, so that each run executes only one of several slow tests with
-// similar coverage. With DROVER_SOAK all of them run.
-func InTurn(t testing.TB, nth, of int) {
-	t.Helper()
-	if n := Seed(t); !Soak() && int(n%int64(of)) != nth {
-		t.Skipf("another's turn: it is this one's with SEED=%d", n-n%int64(of)+int64(nth))
-	}
-}
-
 // Process is an entry of the process table.
 type Process struct {
 	PID    int

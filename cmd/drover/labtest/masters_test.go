@@ -21,7 +21,6 @@ import (
 // and goes on. The tests go on from each other. Without DROVER_SOAK one master is replaced,
 // each day another.
 func TestMastersGrowAndAreReplaced(t *testing.T) {
-	labkit.InTurn(t, 1, 2) // the other days are those of TestThreeMastersTwoNodes
 	machines := shape{Masters: 3, Nodes: 2, Routers: 1}
 	c := begin(t, mastersLab, machines)
 	one := machines

@@ -38,7 +38,7 @@ func TestNodesComeAndGo(t *testing.T) {
 	for _, step := range []struct {
 		name string
 		do   func(t *testing.T)
-		turn int // 0 is every day's, else that of every second
+		turn int // 0 is in every run, else it is in every second
 	}{
 		{"nobody notices", v.unnoticed, 0},
 		{"what fits is placed", v.fits, 1},
@@ -53,7 +53,7 @@ func TestNodesComeAndGo(t *testing.T) {
 	} {
 		if !t.Run(step.name, func(t *testing.T) {
 			if step.turn > 0 {
-				labkit.InTurn(t, step.turn-1, 2)
+				stepInTurn(t, step.turn-1, 2)
 			}
 			step.do(t)
 		}) {

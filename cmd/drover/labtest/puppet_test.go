@@ -38,10 +38,10 @@ func TestPuppet(t *testing.T) {
 		{"what Puppet manages", p.managed},
 		{"a third node", func(t *testing.T) { p.third(t, full) }},
 		{"fragments that are gone", p.fragmentsGone},
-		{"timeouts", func(t *testing.T) { labkit.InTurn(t, 0, 4); p.timeouts(t, r) }},
-		{"the agent is terminated", func(t *testing.T) { labkit.InTurn(t, 1, 4); p.agentTerminated(t) }},
-		{"nobody reads", func(t *testing.T) { labkit.InTurn(t, 2, 4); p.nobodyReads(t) }},
-		{"ten at once", func(t *testing.T) { labkit.InTurn(t, 3, 4); p.tenAtOnce(t) }},
+		{"timeouts", func(t *testing.T) { stepInTurn(t, 0, 4); p.timeouts(t, r) }},
+		{"the agent is terminated", func(t *testing.T) { stepInTurn(t, 1, 4); p.agentTerminated(t) }},
+		{"nobody reads", func(t *testing.T) { stepInTurn(t, 2, 4); p.nobodyReads(t) }},
+		{"ten at once", func(t *testing.T) { stepInTurn(t, 3, 4); p.tenAtOnce(t) }},
 		{"five hundred nodes", p.fiveHundred},
 	} {
 		if !t.Run(step.name, step.do) {

@@ -7,14 +7,11 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 )
 
 // Three masters and two nodes, behind one BIG-IP inside of the cluster's AS and
 // one outside of it. The tests go on from each other.
 func TestThreeMastersTwoNodes(t *testing.T) {
-	labkit.InTurn(t, 0, 2) // the other days are those of TestMastersGrowAndAreReplaced
 	c := begin(t, threeLab, shape{Masters: 3, Nodes: 2, Routers: 2})
 	steps := []struct {
 		name string
@@ -25,10 +22,10 @@ func TestThreeMastersTwoNodes(t *testing.T) {
 		{"bootstrap", func(t *testing.T) { c.bootstrap(t); c.works(t) }},
 		{"apply again", c.applyAgain},
 		{"fragments that are missing", c.fragmentsKept},
-		{"a flag of the API servers", func(t *testing.T) { labkit.InTurn(t, 0, 4); c.apiServersRestartUnseen(t) }},
-		{"an upgrade", func(t *testing.T) { labkit.InTurn(t, 2, 4); c.upgrades(t, nil) }},
-		{"a master that goes off", func(t *testing.T) { labkit.InTurn(t, 2, 4); c.masterOff(t) }},
-		{"two masters that go off", func(t *testing.T) { labkit.InTurn(t, 0, 4); c.quorumLost(t) }},
+		{"a flag of the API servers", func(t *testing.T) { stepInTurn(t, 0, 2); c.apiServersRestartUnseen(t) }},
+		{"an upgrade", func(t *testing.T) { stepInTurn(t, 1, 2); c.upgrades(t, nil) }},
+		{"a master that goes off", func(t *testing.T) { stepInTurn(t, 1, 2); c.masterOff(t) }},
+		{"two masters that go off", func(t *testing.T) { stepInTurn(t, 0, 2); c.quorumLost(t) }},
 	}
 	for _, step := range steps {
 		if !t.Run(step.name, step.do) {
