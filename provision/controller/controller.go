@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -52,7 +54,7 @@ func Defaults() Options {
 }
 
 // The times of the election. They are twice those of Kubernetes' own controllers, which halves the writes to etcd.
-// After a leader has died, the pools of the BIG-IPs stand still for that long; their monitors and readiness gates bridge it.
+// After a leader's master has died, the pools of the BIG-IPs stand still for that long; their monitors and readiness gates bridge it.
 const (
 	leaseDuration = 30 * time.Second
 	renewDeadline = 20 * time.Second
@@ -83,12 +85,14 @@ func Run(ctx context.Context, o Options) error {
 	}
 	health := newHealth(metrics, o.Version)
 	lead := leader{loops: []loop.Loop{kubeletserving.New(env), snapshots.New(env, o.Snapshots), loadbalancer.New(env)}, health: health}
+	address, stop := health.serve(ctx, o.Listen, metrics, o.Log)
+	defer stop()
 	election := leaderelection.LeaderElectionConfig{
 		Name: manifests.ControllerName, ReleaseOnCancel: true,
 		LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: retryPeriod,
 		Lock: observedLock{health: health, Interface: &resourcelock.LeaseLock{
 			LeaseMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: manifests.ControllerName}, Client: api.CoordinationV1(),
-			LockConfig: resourcelock.ResourceLockConfig{Identity: o.Host + "_" + string(uuid.NewUUID())},
+			LockConfig: resourcelock.ResourceLockConfig{Identity: identity(o.Host, address)},
 		}},
 		Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: lead.run, OnStoppedLeading: func() {}},
 	}
@@ -96,7 +100,6 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	defer health.serve(ctx, o.Listen, metrics, o.Log)()
 	if _, err := daemon.SdNotify(false, daemon.SdNotifyReady); err != nil {
 		return fmt.Errorf("reporting the start to systemd: %w", err)
 	}
@@ -118,6 +121,17 @@ func Run(ctx context.Context, o Options) error {
 	case <-time.After(releaseLimit):
 	}
 	return nil
+}
+
+// identity returns the name by which this process holds the Lease. address is where it listens, or "". Only one
+// process of a running kernel can listen there, so a leader that was killed and started again may take the name of
+// its former self. It then goes on at once, where another would have to wait until the Lease has expired.
+func identity(host, address string) string {
+	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	if err != nil || address == "" {
+		return host + "_" + string(uuid.NewUUID())
+	}
+	return host + "_" + strings.TrimSpace(string(boot)) + "_" + address
 }
 
 // connect returns a client that has not connected yet.

@@ -16,6 +16,8 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -171,6 +173,22 @@ func TestController(t *testing.T) {
 	lease := must(c.admin.CoordinationV1().Leases("kube-system").Get(t.Context(), manifests.ControllerName, metav1.GetOptions{}))
 	if holder := *lease.Spec.HolderIdentity; !strings.HasPrefix(holder, "m2_") {
 		t.Errorf("the Lease is held by %s", holder)
+	}
+}
+
+// Two controllers that run at the same time never have one name, or both would lead.
+func TestIdentityOutlastsARestart(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the controller runs on Linux")
+	}
+	const address = "127.0.0.1:10271"
+	before := identity("m1", address)
+	if after := identity("m1", address); after != before {
+		t.Errorf("it was %s, and is %s after a restart", before, after)
+	}
+	all := []string{before, identity("m2", address), identity("m1", "127.0.0.1:10272"), identity("m1", ""), identity("m1", "")}
+	if slices.Sort(all); len(slices.Compact(all)) != 5 {
+		t.Errorf("two have the same name: %q", all)
 	}
 }
 

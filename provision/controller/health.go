@@ -63,13 +63,13 @@ func (h *health) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprintln(w, "ok")
 }
 
-// serve serves /healthz and /metrics until stop is called. If the port is taken, it only logs that: the loops
-// matter more.
-func (h *health) serve(ctx context.Context, address string, metrics prometheus.Gatherer, log *slog.Logger) (stop func()) {
+// serve serves /healthz and /metrics until stop is called, and returns where. If the port is taken, it logs that
+// and returns no address: the loops matter more.
+func (h *health) serve(ctx context.Context, address string, metrics prometheus.Gatherer, log *slog.Logger) (at string, stop func()) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		log.Error("health and metrics are not served: free the port, and restart the controller", "err", err)
-		return func() {}
+		return "", func() {}
 	}
 	log.Info("serving health and metrics", "address", listener.Addr().String())
 	mux := http.NewServeMux()
@@ -81,7 +81,7 @@ func (h *health) serve(ctx context.Context, address string, metrics prometheus.G
 			log.Error("health and metrics are no longer served: restart the controller", "err", err)
 		}
 	}()
-	return func() { _ = server.Close() }
+	return listener.Addr().String(), func() { _ = server.Close() }
 }
 
 // observedLock reports the requests for the Lease to health, and limits their time. client-go sets no limit
