@@ -36,6 +36,9 @@ func Services(addresses string, more ...string) string {
 // BigIPStatus is the output of `drover-lab bigip NAME -o json`.
 type BigIPStatus = bigip.Status
 
+// BigIPMember is a pool member in a BigIPStatus.
+type BigIPMember = bigip.MemberStatus
+
 // BigIP returns what a BIG-IP carries. To disturb it, use Must(t, "bigip", name, action).
 func (l Lab) BigIP(t testing.TB, name string) (s BigIPStatus) {
 	t.Helper()

@@ -36,12 +36,13 @@
 //	startup failures are reported with their cause         TestEvidence
 //	nodes are added and removed without an outage          TestNodesComeAndGo
 //	a node that is added, reset or moved serves clients    TestNodeServesWhenDone
-//	BIG-IPs serve Services of type LoadBalancer            TestServicesOnBigIPs
+//	BIG-IPs serve Services of type LoadBalancer            TestServicesOnBigIPs, TestServicesOnAPair
+//	clients of those Services lose no request              TestServicesLoseNoRequest
 //	a removed dead node cannot rejoin by itself            TestNodesComeAndGo
 //	Puppet can run drover and supply its inventory         TestPuppet
 //	the tests' own checks fail on a broken cluster         TestChecksCanFail
 //
 // The suite has its own lab names, networks and state directory. Most tests share a cluster of one master and
-// one node. Their file names sort first, so that they run before the test that removes this cluster. The suite's
-// parent process removes all labs at the end, even if the tests crash.
+// one node. Their file names sort first, so that they run before the test that removes this cluster. The others
+// take turns: see turns_test.go. The suite's parent process removes all labs at the end, even if the tests crash.
 package labtest

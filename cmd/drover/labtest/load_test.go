@@ -147,6 +147,8 @@ type asking struct {
 	asked  int
 	took   time.Duration // the longest
 	failed []string
+	// lastFailed is when the latest request that failed was begun.
+	lastFailed time.Time
 }
 
 func (a *asking) run(ctx context.Context) {
@@ -174,6 +176,9 @@ func (a *asking) once(to string) {
 	a.took = max(a.took, took)
 	if err != nil {
 		a.failed = append(a.failed, at.Format("15:04:05.000 ")+err.Error())
+		if at.After(a.lastFailed) {
+			a.lastFailed = at
+		}
 		go a.amiss()
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -18,10 +17,7 @@ import (
 
 // A Service of type LoadBalancer is served by each BIG-IP, follows its pods, and leaves nothing behind.
 func TestServicesOnBigIPs(t *testing.T) {
-	c := begin(t, servicesLab, shape{Masters: 1, Nodes: 1, Routers: 2, Services: map[string]string{
-		"f5-a": labkit.Services("203.0.113.10-203.0.113.19"),
-		"f5-b": labkit.Services("203.0.113.20-203.0.113.29"),
-	}})
+	c := begin(t, servicesLab, shape{Masters: 1, Nodes: 1, Routers: 2, Services: independent()})
 	for _, router := range c.routers() {
 		c.manage(t, router, http.MethodPost, "pool", fmt.Sprintf(`{"name": "of-others", "partition": %q}`, labkit.Partition))
 	}
@@ -33,13 +29,10 @@ func TestServicesOnBigIPs(t *testing.T) {
 	}{
 		{"kubectl expose", false, c.exposed},
 		{"UDP", false, c.datagramsAnswered},
-		{"a rolling deployment", false, func(t *testing.T) { c.losesNoRequest(t, c.rolledOut("rollout restart deployment/web")) }},
+		{"a rolling deployment", false, func(t *testing.T) { c.losesNoRequest(t, (*asking).run, c.rolledOut("rollout restart deployment/web")) }},
+		{"HTTPS and a WebSocket", false, c.tlsPassesThrough},
 		{"drover shows them", false, c.servicesShown},
-		{"more pods and fewer", true, func(t *testing.T) {
-			c.losesNoRequest(t, c.rolledOut("scale deployment/web --replicas=6"), c.rolledOut("scale deployment/web --replicas=2"))
-		}},
-		{"a management API that is away", true, func(t *testing.T) { c.losesNoRequest(t, c.apiAway) }},
-		{"restarts", true, func(t *testing.T) { c.losesNoRequest(t, c.restartsWriteNothing) }},
+		{"restarts", true, func(t *testing.T) { c.losesNoRequest(t, (*asking).run, c.restartsWriteNothing) }},
 		{"mistakes in the inventory", true, c.servicesOutlastMistakes},
 		{"a Service without address", true, c.unservedIsNamed},
 		{"a BIG-IP that the controller cannot reach", true, c.unusableIsNamed},
@@ -48,22 +41,35 @@ func TestServicesOnBigIPs(t *testing.T) {
 	}
 	for _, s := range steps {
 		if (!s.soak || labkit.Soak()) && !t.Run(s.name, s.run) {
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-			journal, err := c.try(ctx, "kube-master-1", "journalctl -u drover-controller -n 80 -o cat")
-			cancel()
-			t.Fatalf("%s\n%s\n%s %v", c.tryKubectl(t, "", "get", "events,services,pods", "-o", "wide"), c.drover(t, "bigip", "services"), journal, err)
+			c.explainFailure(t)
+			t.FailNow()
 		}
 	}
 }
 
-// addressOn returns the address that a Service has on the nth router, from the Service's status.
+// independent returns the services blocks of two routers that are no pair.
+func independent() map[string]string {
+	return map[string]string{"f5-a": labkit.Services("203.0.113.10-203.0.113.19"), "f5-b": labkit.Services("203.0.113.20-203.0.113.29")}
+}
+
+// addressOn returns the address that a Service has on the nth router, from the Service's status. A pair has one.
 func (c *cluster) addressOn(t *testing.T, service string, n int) (string, error) {
+	n = min(n, len(c.Services)-1)
 	all := strings.Fields(c.kubectl(t, "get", "service", service, "-o", "jsonpath={.status.loadBalancer.ingress[*].ip}"))
 	i := slices.IndexFunc(all, func(a string) bool { return strings.HasPrefix(a, fmt.Sprint("203.0.113.", n+1)) })
 	if i < 0 {
 		return "", fmt.Errorf("%s has the addresses %v", service, all)
 	}
 	return all[i], nil
+}
+
+func (c *cluster) mustAddressOn(t *testing.T, service string, n int) string {
+	t.Helper()
+	address, err := c.addressOn(t, service, n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return address
 }
 
 // answeredWithin fails unless ask succeeds for the client of each router before limit is over.
@@ -83,7 +89,10 @@ func (c *cluster) answeredWithin(t *testing.T, limit time.Duration, service stri
 		}
 		return errors.Join(errs...)
 	})
-	t.Logf("%s answered behind each BIG-IP after %s", service, time.Since(began).Round(time.Millisecond))
+	took := time.Since(began).Round(time.Millisecond)
+	if t.Logf("%s answered behind each BIG-IP after %s", service, took); took > limit {
+		t.Errorf("that is more than %s", limit)
+	}
 }
 
 func (c *cluster) askByHTTP(ctx context.Context, client, address string) error {
@@ -132,36 +141,10 @@ func (c *cluster) datagramsAnswered(t *testing.T) {
 	})
 }
 
-// rolledOut returns a step that runs a command of kubectl, and waits until the pods that it ends are gone.
-func (c *cluster) rolledOut(command string) func(*testing.T) {
-	return func(t *testing.T) {
-		c.kubectl(t, strings.Fields(command)...)
-		c.kubectl(t, "rollout", "status", "deployment/web", "--timeout=120s", "--request-timeout=130s")
-		labkit.Await(t, time.Minute, "the former pods to be gone", func() error {
-			if ending := c.kubectl(t, "get", "pods", "-l", "app=web", "-o", "jsonpath={.items[*].metadata.deletionTimestamp}"); ending != "" {
-				return errors.New("some are being deleted")
-			}
-			return nil
-		})
-	}
-}
-
-// apiAway begins a rollout while the management API of one router is away for a minute.
-func (c *cluster) apiAway(t *testing.T) {
-	c.Must(t, "bigip", "f5-a", "api", "away")
-	c.kubectl(t, "rollout", "restart", "deployment/web")
-	time.Sleep(time.Minute)
-	c.Must(t, "bigip", "f5-a", "api", "running")
-	c.rolledOut("get deployment/web")(t)
-}
-
 // restartsWriteNothing kills the controller, and restarts the daemons of a router at the same time.
 func (c *cluster) restartsWriteNothing(t *testing.T) {
-	writes := func() []string {
-		return slices.DeleteFunc(strings.Split(c.Must(t, "bigip", "f5-a", "writes"), "\n"), func(w string) bool { return !strings.Contains(w, "ltm/") })
-	}
 	c.servicesShown(t)
-	before := writes()
+	before := c.ltmWrites(t, "f5-a")
 	c.ssh(t, "kube-master-1", "systemctl kill -s KILL drover-controller")
 	c.Must(t, "bigip", "f5-a", "restart", "40s")
 	labkit.Await(t, 2*time.Minute, "the controller to have read f5-a", func() error {
@@ -169,34 +152,8 @@ func (c *cluster) restartsWriteNothing(t *testing.T) {
 		return err
 	})
 	c.servicesShown(t)
-	if after := writes(); len(before) == 0 || !slices.Equal(before, after) {
+	if after := c.ltmWrites(t, "f5-a"); len(before) == 0 || !slices.Equal(before, after) {
 		t.Errorf("%d writes before, and now:\n%s", len(before), strings.Join(after, "\n"))
-	}
-}
-
-// losesNoRequest makes changes while clients behind each router ask.
-func (c *cluster) losesNoRequest(t *testing.T, changes ...func(*testing.T)) {
-	ctx, cancel := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	stop := func() { cancel(); wg.Wait() }
-	defer stop()
-	var asked []*asking
-	then := sync.OnceValue(c.paths)
-	for n, router := range c.routers() {
-		address, err := c.addressOn(t, "web", n)
-		if err != nil {
-			t.Fatal(err)
-		}
-		a := &asking{name: router + "-client asks " + address, to: []string{address}, client: c.clientAt(router + "-client"), amiss: then}
-		asked = append(asked, a)
-		wg.Go(func() { a.run(ctx) })
-	}
-	for _, change := range changes {
-		change(t)
-	}
-	stop()
-	for _, a := range asked {
-		a.tell(t)
 	}
 }
 
