@@ -1,6 +1,11 @@
 package ltm
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"net/http"
@@ -52,12 +57,14 @@ func (b *bench) addDevice(options bigiptest.Options) *bigiptest.Device {
 	device := bigiptest.New(options)
 	device.AddPartition("k8s")
 	device.AddUser("drover", "password", bigiptest.Manager, "k8s")
-	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if before := b.before.Load(); before != nil {
 			(*before)(r)
 		}
 		device.ServeHTTP(w, r)
 	}))
+	server.TLS = b.cheapTLS()
+	server.StartTLS()
 	b.Cleanup(server.Close)
 	client, err := icontrol.New(icontrol.Config{
 		URL: server.URL, User: "drover", Password: "password", RetryPause: time.Microsecond, Now: b.now,
@@ -66,6 +73,15 @@ func (b *bench) addDevice(options bigiptest.Options) *bigiptest.Device {
 	b.must(err)
 	b.clients = append(b.clients, client)
 	return device
+}
+
+// cheapTLS avoids the RSA key of httptest and ML-KEM, which take longer than most of these tests.
+func (b *bench) cheapTLS() *tls.Config {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	b.must(err)
+	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, key.Public(), key)
+	b.must(err)
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, CurvePreferences: []tls.CurveID{tls.X25519}}
 }
 
 func (b *bench) now() time.Time                    { return time.Unix(1e9, b.elapsed.Load()) }

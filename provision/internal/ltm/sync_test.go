@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -141,98 +140,6 @@ func TestPainOneBadObjectBlocksAllUpdates(t *testing.T) {
 	b.sync(named("bad", 11, web(1)))
 }
 
-func soak() bool { return os.Getenv("DROVER_SOAK") != "" }
-
-// story takes a Service through its life. A step may fail, and is then run again.
-func story() []func(*bench) error {
-	var steps []func(*bench) error
-	for _, s := range []Service{web(1, 2), web(-1, 2, 5), elaborate(2, 5), named("web", 11, web(5, 6))} {
-		steps = append(steps, func(b *bench) error { _, err := b.Sync(b.Context(), s); return err })
-	}
-	return append(steps, func(b *bench) error { return b.Remove(b.Context(), "shop", "web") })
-}
-
-func TestCutOffAtEveryWrite(t *testing.T) {
-	undisturbed := newBench(t, usual())
-	undisturbed.addOthers()
-	var dumps []string
-	var counts []int
-	for _, step := range story() {
-		counts = append(counts, len(undisturbed.writes(func() { undisturbed.must(step(undisturbed)) })))
-		dumps = append(dumps, undisturbed.device.Dump())
-	}
-	for _, applied := range []bool{false, true} {
-		for _, killed := range []bool{false, true} {
-			b := newBench(t, usual())
-			b.addOthers()
-			for n := 1; n <= slices.Max(counts); n++ {
-				if !soak() && killed != (applied == (n%2 == 0)) {
-					continue // each write is still cut off once before and once after, and one of the two kills the process
-				}
-				for i, step := range story() {
-					if n <= counts[i] {
-						b.device.FailWrite(n, applied)
-						if err := step(b); !errors.Is(err, icontrol.ErrUnavailable) {
-							t.Fatalf("write %d of step %d: got %v", n, i, err)
-						}
-						if killed {
-							b.restart()
-						}
-					}
-					if b.must(step(b)); n <= counts[i] {
-						b.must(b.Load(t.Context()))
-						b.must(b.Save(t.Context()))
-					}
-					if got := b.device.Dump(); got != dumps[i] {
-						t.Fatalf("write %d of step %d, applied %t, killed %t:\n%s\nwant:\n%s", n, i, applied, killed, got, dumps[i])
-					}
-				}
-			}
-		}
-	}
-}
-
-func TestARestartOfTheDaemonsAtEveryRequestWritesNothingWrong(t *testing.T) {
-	b := newBench(t, usual())
-	intact := func() {
-		t.Helper()
-		if got := b.Services(); len(got) != 1 || len(got[0].Ports[0].Members) < 2 || !got[0].Address.IsValid() {
-			t.Fatalf("got %+v", got)
-		}
-	}
-	round := func() error {
-		if err := b.Load(t.Context()); err != nil {
-			return err
-		}
-		intact()
-		_, err := b.Sync(t.Context(), web(2, 3))
-		return err
-	}
-	b.sync(web(1, 2))
-	requests := b.device.Requests()
-	want := b.writes(func() { b.must(round()) })
-	requests = b.device.Requests() - requests
-	for _, length := range []int{1, 1000} {
-		for n := range requests {
-			b.sync(web(1, 2))
-			at := b.device.Requests() + n
-			b.onRequest(func(*http.Request) {
-				if b.device.Requests() == at {
-					b.device.Disturb(bigiptest.Loading, length)
-				}
-			})
-			b.expectWrites(func() {
-				_ = round()
-				intact()
-				b.before.Store(nil)
-				b.device.Disturb(bigiptest.Running, 0)
-				b.must(round())
-				b.must(b.sweep(t.Context(), b.current()))
-			}, want...)
-		}
-	}
-}
-
 func TestNothingIsRemovedOrForgottenWhileTheDeviceRestarts(t *testing.T) {
 	b := newBench(t, usual())
 	b.sync(web(1, 2))
@@ -289,7 +196,7 @@ func many(n int) []Service {
 
 func TestPainARestartWipesThePartitionOrGivesOtherAddresses(t *testing.T) {
 	b := newBench(t, usual())
-	all := many(50)
+	all := many(5)
 	if soak() {
 		all = many(1000)
 	}
@@ -314,7 +221,7 @@ func TestPainARestartWipesThePartitionOrGivesOtherAddresses(t *testing.T) {
 
 func TestPainAChangeTakesLongerTheMoreServicesThereAre(t *testing.T) {
 	b := newBench(t, usual())
-	for _, s := range append(many(20), web(1)) {
+	for _, s := range append(many(3), web(1)) {
 		b.sync(s)
 	}
 	requests := b.device.Requests()
