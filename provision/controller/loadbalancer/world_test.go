@@ -5,6 +5,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"slices"
@@ -85,10 +86,7 @@ func newWorld(t testing.TB, devices int) *world {
 	w := &world{
 		t: t, fake: api, admin: api, api: api, journal: &journal{}, limit: time.Minute,
 		config: lbconfig.Config{ClusterID: "one", Default: true, Members: lbconfig.Pods},
-		timing: timing{
-			permit: 10 * time.Millisecond, reload: 15 * time.Millisecond, stats: 30 * time.Millisecond, save: 30 * time.Millisecond,
-			retry: 40 * time.Millisecond, explain: time.Hour, ltm: ltm.Options{Hold: time.Millisecond},
-		},
+		timing: shortTiming(),
 	}
 	for i := range devices {
 		w.config.Devices = append(w.config.Devices, lbconfig.Device{
@@ -104,20 +102,36 @@ func newWorld(t testing.TB, devices int) *world {
 	return w
 }
 
+func shortTiming() timing {
+	return timing{
+		permit: 10 * time.Millisecond, reload: 15 * time.Millisecond, stats: 30 * time.Millisecond, save: 30 * time.Millisecond,
+		retry: 40 * time.Millisecond, explain: time.Hour, ltm: ltm.Options{Hold: time.Millisecond},
+	}
+}
+
 // unit starts a further BIG-IP.
 func (w *world) unit(o bigiptest.Options) lbconfig.Unit {
 	o.ManagersSave, o.Hostname = true, fmt.Sprintf("unit%d.example.com", len(w.bigips))
 	d := bigiptest.New(o)
 	d.AddPartition("k8s")
 	d.AddUser("drover", "hunter2", bigiptest.Manager, "k8s")
-	server := httptest.NewUnstartedServer(d)
-	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
-	server.StartTLS()
-	w.t.Cleanup(server.Close)
+	server := w.listen(d)
 	w.bigips = append(w.bigips, d)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	return lbconfig.Unit{Name: o.Hostname, URL: server.URL, CA: string(ca), User: "drover", Password: "hunter2"}
 }
+
+// listen serves HTTPS. All such servers have the same certificate.
+func (w *world) listen(h http.Handler) *httptest.Server {
+	server := httptest.NewUnstartedServer(h)
+	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
+	server.StartTLS()
+	w.t.Cleanup(server.Close)
+	return server
+}
+
+// intercept sends the loop's requests for the first device to a handler. Call it before the settings are written.
+func (w *world) intercept(h http.HandlerFunc) { w.config.Devices[0].Units[0].URL = w.listen(h).URL }
 
 // replace puts another BIG-IP in the place of the only one.
 func (w *world) replace(o bigiptest.Options) {
