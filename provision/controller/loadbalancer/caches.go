@@ -221,12 +221,17 @@ type node struct {
 type nodeState struct {
 	address  netip.Addr // not valid if the node is not to be a member
 	ready    bool
-	cordoned bool
+	cordoned bool // or about to go
+}
+
+// announcesEnd reports whether a taint says that its node is about to go. Other taints only place pods.
+func announcesEnd(t corev1.Taint) bool {
+	return t.Key == corev1.TaintNodeOutOfService || t.Key == "ToBeDeletedByClusterAutoscaler"
 }
 
 func slimNode(n *corev1.Node) *node {
 	out := &node{ObjectMeta: identity(n.ObjectMeta)}
-	out.cordoned = n.Spec.Unschedulable || n.DeletionTimestamp != nil
+	out.cordoned = n.Spec.Unschedulable || n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, announcesEnd)
 	out.ready = slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})

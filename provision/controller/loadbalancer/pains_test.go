@@ -4,7 +4,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -12,6 +14,7 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/internal/lbconfig"
 )
 
 // These tests are named after what the users of other controllers for BIG-IPs have reported.
@@ -199,4 +202,63 @@ func TestPainTokenLostWhenDaemonsRestart(t *testing.T) {
 	w.equal("writes", w.changes(), before)
 	w.equal("status", w.addresses("web"), "192.0.0.1")
 	w.equal("tokens", w.bigips[0].Tokens("drover"), 1)
+}
+
+func TestPainTaintedNodesKept(t *testing.T) {
+	w := newWorld(t, 1)
+	w.config.Members, w.timing.reload = lbconfig.Nodes, time.Hour // only the watch brings the changes
+	taint := func(n, key string, effect corev1.TaintEffect) {
+		node := newNode(n)
+		node.Spec.Taints = []corev1.Taint{{Key: key, Effect: effect}}
+		put(w, w.admin.CoreV1().Nodes(), node)
+	}
+	for _, n := range []string{"1", "2", "3"} { // a taint that reserves a node says nothing about its health
+		taint(n, "example.com/ingress", corev1.TaintEffectNoExecute)
+	}
+	w.start().expose("web", func(s *corev1.Service) { s.Spec.Ports[0].NodePort = 30080 })
+	w.awaitServed(0, "192.0.0.1:80>10.9.0.1:30080,10.9.0.2:30080,10.9.0.3:30080")
+	taint("1", "ToBeDeletedByClusterAutoscaler", corev1.TaintEffectNoSchedule)
+	taint("2", corev1.TaintNodeOutOfService, corev1.TaintEffectNoExecute)
+	w.awaitServed(0, "192.0.0.1:80>-10.9.0.1:30080,-10.9.0.2:30080,10.9.0.3:30080")
+}
+
+func TestPainUnreadyPodsGetTraffic(t *testing.T) {
+	w := newWorld(t, 1).serving()
+	w.endpoints("web", "1", "2", "3 unready", "4")
+	w.awaitServed(0, web+",4")
+	w.endpoints("web", "3 unready") // not even as the last one
+	w.awaitServed(0, "192.0.0.1:80>")
+}
+
+func TestPainAddressWithdrawnDuringRollout(t *testing.T) {
+	w := newWorld(t, 1).serving()
+	w.rounds()
+	before := len(w.changes())
+	for _, step := range []struct{ pods, members string }{{"1 stopped,2 stopped", "-1,-2"}, {"3 unready", ""}, {"3", "3"}} {
+		w.endpoints("web", strings.Split(step.pods, ",")...)
+		w.awaitServed(0, "192.0.0.1:80>"+step.members)
+		w.rounds()
+		w.equal("status", w.addresses("web"), "192.0.0.1")
+	}
+	for _, write := range w.changes()[before:] {
+		if !strings.Contains(write.Path, "/members") && !strings.HasPrefix(write.Path, "ltm/node/") {
+			t.Errorf("%s concerns more than members", write)
+		}
+	}
+}
+
+func TestPainOneServiceFlapsTheOthers(t *testing.T) {
+	w := newWorld(t, 1).serving()
+	before := len(w.changes())
+	w.endpoints("api", "1") // a pod of both
+	w.expose("api")
+	w.awaitServed(0, web+" 192.0.0.2:80>1")
+	w.patch("api", deleting)
+	w.awaitServed(0, web)
+	w.rounds()
+	for _, write := range w.changes()[before:] {
+		if !strings.Contains(write.Path+write.Body, "_shop_api_") {
+			t.Errorf("%s concerns more than the Service api", write)
+		}
+	}
 }
