@@ -39,8 +39,8 @@ type balancing struct {
 	current atomic.Pointer[session] // nil without settings, and between two terms
 }
 
-// New returns the loop, and registers its metrics. Without the Secret of package lbconfig, it has no metrics, logs
-// nothing, and watches nothing but that Secret.
+// New returns the loop, and registers its metrics. Without the Secret of package lbconfig, it has no metrics, and
+// watches nothing but that Secret.
 func New(env loop.Env) loop.Loop {
 	return newLoop(env, usualTiming())
 }
@@ -60,10 +60,8 @@ func newLoop(env loop.Env, t timing) *balancing {
 
 // Run implements loop.Loop.
 func (b *balancing) Run(ctx context.Context) {
-	for !b.permitted(ctx) {
-		if !pause(ctx, b.timing.permit) {
-			return
-		}
+	if !b.awaitRoles(ctx) {
+		return
 	}
 	changed := make(chan struct{}, 1)
 	secrets, watch := cache.NewInformerWithOptions(cache.InformerOptions{
@@ -103,13 +101,38 @@ func (b *balancing) Run(ctx context.Context) {
 	}
 }
 
-// permitted reports whether the loop has its roles, which only a cluster with Services on BIG-IPs has. It asks for a
-// Lease that only those roles allow: the audit log leaves Leases out, and would record each refused read of a Secret.
-func (b *balancing) permitted(ctx context.Context) bool {
+// awaitRoles waits until the loop has its roles, which only a cluster with Services on BIG-IPs has, and reports whether
+// ctx is still live. It logs why it waits: once for a refusal and once for any other error, until that changes.
+func (b *balancing) awaitRoles(ctx context.Context) bool {
+	for last := error(nil); ; {
+		err := b.permitted(ctx)
+		switch refused := apierrors.IsForbidden(err); {
+		case ctx.Err() != nil:
+			return false
+		case err == nil:
+			return true
+		case last != nil && refused == apierrors.IsForbidden(last):
+		case refused:
+			b.Log.Info("Services are not balanced: the controller lacks the roles. `drover apply` grants them if a bigip has a services block", "err", err)
+		default:
+			b.Log.Error("Services are not balanced: the controller cannot check its roles, and tries again", "err", err)
+		}
+		if last = err; !pause(ctx, b.timing.permit) {
+			return false
+		}
+	}
+}
+
+// permitted returns nil if the loop has its roles. It asks for a Lease that only those roles allow: the audit log
+// leaves Leases out, and would record each refused read of a Secret.
+func (b *balancing) permitted(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestLimit)
 	defer cancel()
 	_, err := b.API.CoordinationV1().Leases(metav1.NamespaceSystem).Get(ctx, lbconfig.SecretName, metav1.GetOptions{})
-	return err == nil || apierrors.IsNotFound(err)
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
 }
 
 // start runs a session until stop is called, which waits for its end.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -40,7 +41,7 @@ func TestQuietUntilRolesAndSecretAppear(t *testing.T) {
 	w.equal("requests", requests(), "map[get leases:true]")
 	granted.Store(true)
 	w.until("requests", "map[get leases:true list secrets:true watch secrets:true]", requests)
-	w.equal("log", w.journal, "")
+	w.equal("lines in the log", strings.Count(w.journal.String(), "\n"), 1)
 	w.equal("metrics", must(w.metrics.Gather()), "[]")
 
 	w.expose("web")
@@ -52,6 +53,26 @@ func TestQuietUntilRolesAndSecretAppear(t *testing.T) {
 	w.eventually("the end of the session", func() bool { return w.loop.current.Load() == nil })
 	w.equal("virtual servers", w.served(0), "192.0.0.1:80>")
 	w.equal("tokens", w.bigips[0].Tokens("drover"), 0)
+}
+
+func TestLogSaysWhyTheRolesAreAwaited(t *testing.T) {
+	w := newWorld(t, 1)
+	var asked atomic.Int32
+	w.fake.PrependReactor("get", "leases", func(a clienttesting.Action) (bool, runtime.Object, error) {
+		n := asked.Add(1)
+		if n <= 3 {
+			return true, nil, fmt.Errorf("connection %d is refused", n)
+		}
+		return n <= 6, nil, apierrors.NewForbidden(a.GetResource().GroupResource(), "", errors.New("no role"))
+	})
+	w.start().awaitText(`msg="balancing Services"`)
+	for _, line := range []string{
+		`level=ERROR msg="Services are not balanced: the controller cannot check its roles.*connection 1 is refused`,
+		`level=INFO msg="Services are not balanced: the controller lacks the roles.*drover apply.*no role`,
+	} {
+		w.equal(line, regexp.MustCompile(line).MatchString(w.journal.String()), true)
+	}
+	w.equal("lines", strings.Count(w.journal.String(), "Services are not balanced"), 2)
 }
 
 func TestNewSettings(t *testing.T) {

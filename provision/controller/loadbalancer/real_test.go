@@ -37,7 +37,7 @@ func TestWithRealAPIServer(t *testing.T) {
 	w, ctx := newWorld(t, 1), t.Context()
 	w.fake, w.admin, w.api = nil, connect(server.Admin), connect(must(server.User(manifests.ControllerUser)))
 	w.start()
-	w.equal("permitted without the roles", w.loop.permitted(ctx), false)
+	w.equal("refused without the roles", apierrors.IsForbidden(w.loop.permitted(ctx)), true)
 	drover := must(kube.Connect(kube.Config{Server: server.URL, CA: server.CA, ClientCert: server.Admin.Cert, ClientKey: server.Admin.Key}))
 	defer drover.Close()
 	for _, o := range must(manifests.LoadBalancerLoop{Kubernetes: "1.36.0"}.Objects()) {
