@@ -152,12 +152,13 @@ func stretch(interval, took time.Duration) time.Duration {
 	return min(max(interval, 16*took), 6*interval)
 }
 
-// read reads all that the device has, unless the last reading is younger than maxAge.
+// read reads all that the device has, unless the last reading has ended less than maxAge ago. Counted from its beginning,
+// a reading that takes longer than maxAge would be repeated for each new Service.
 func (d *device) read(ctx context.Context, maxAge time.Duration) error {
 	d.reading.Lock()
 	defer d.reading.Unlock()
 	began := time.Now()
-	if began.Sub(d.healthNow().read) < maxAge {
+	if h := d.healthNow(); began.Sub(h.read.Add(h.took)) < maxAge {
 		return nil
 	}
 	err := d.balancer.Load(ctx)

@@ -202,6 +202,19 @@ func TestAddressThatOthersHaveJustTaken(t *testing.T) {
 	w.awaitAddresses("web", "192.0.0.2")
 }
 
+func TestSlowReadingIsNotRepeatedForEachNewService(t *testing.T) {
+	w := newWorld(t, 1)
+	w.timing.reload, w.timing.recent = 24*time.Hour, 2*time.Minute
+	w.start().eventually("a reading", func() bool { return !progressOf(w.loop).Read.IsZero() })
+	d, began := w.loop.current.Load().devices[0], time.Now().Add(-time.Hour)
+	d.mu.Lock()
+	d.health.read, d.health.took = began, time.Hour // it has just ended
+	d.mu.Unlock()
+	w.expose("web")
+	w.awaitAddresses("web", "192.0.0.1")
+	w.equal("the last reading", d.healthNow().read, began)
+}
+
 func TestNodesAsMembers(t *testing.T) {
 	w := newWorld(t, 1)
 	w.config.Members, w.timing.reload = lbconfig.Nodes, time.Hour
