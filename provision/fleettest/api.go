@@ -47,6 +47,7 @@ type api struct {
 	watcher  atomic.Pointer[func(string)] // called with "METHOD PATH" before each request
 	webhook  atomic.Pointer[string]       // patches to paths that contain it fail, as with a dead webhook
 	requests atomic.Int64
+	services atomic.Bool // it also has the servicesKinds
 }
 
 func newAPI(f *Fleet) *api {

@@ -49,6 +49,9 @@ var definitions = kind{"apiextensions.k8s.io", "v1", "CustomResourceDefinition",
 // kinds returns the built-in kinds and those of all CRDs. The caller holds a.mu.
 func (a *api) kinds() []kind {
 	all := builtin()
+	if a.services.Load() {
+		all = append(all, servicesKinds()...)
+	}
 	for _, o := range a.objects[definitions] {
 		spec, _ := o["spec"].(object)
 		names, _ := spec["names"].(object)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"golang.org/x/crypto/ssh"
 
@@ -18,7 +19,8 @@ type BigIP struct {
 	Machine       *hosttest.Host
 	Server        *hosttest.Server
 
-	fleet *Fleet
+	fleet    *Fleet
+	services atomic.Pointer[Services] // nil without a services block
 }
 
 // runningConfig is the file that holds a BIG-IP's configuration, a line for each statement.
@@ -44,8 +46,8 @@ func (b *BigIP) hcl() string {
   manage       = "ssh"
   no_password  = true
   ssh { port = %d }
-}
-`, b.Name, b.Address, b.Server.Port)
+%s}
+`, b.Name, b.Address, b.Server.Port, b.services.Load().hcl())
 }
 
 // Config returns the statements of the running configuration.

@@ -147,6 +147,9 @@ func (f *Fleet) tunnel(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	if to == "127.0.0.1" && f.api.services.Load() { // the management API of a BIG-IP
+		return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+	}
 	f.mu.Lock()
 	masters := slices.Concat(f.Hosts[:f.conf.Masters], f.supplanted)
 	f.mu.Unlock()

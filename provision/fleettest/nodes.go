@@ -33,6 +33,7 @@ const membership = "/var/lib/drover"
 type Pod struct {
 	Namespace, Name, Node string
 	CPU                   string // the CPU request; "0" when empty
+	Address               string // its IP address, if it needs one
 	// Set is the ReplicaSet that owns the pod, if any.
 	Set      string
 	EmptyDir bool
@@ -76,6 +77,9 @@ func (a *api) run(p Pod) {
 		status = object{"phase": "Running", "containerStatuses": []any{object{"name": "c",
 			"state":     object{"waiting": object{"reason": "CrashLoopBackOff"}},
 			"lastState": object{"terminated": object{"exitCode": 1, "reason": "Error"}}}}}
+	}
+	if p.Address != "" {
+		status["podIP"] = p.Address
 	}
 	a.put(pods, p.Namespace+"/"+p.Name, object{"kind": "Pod", "apiVersion": "v1", "metadata": meta, "spec": spec, "status": status})
 }

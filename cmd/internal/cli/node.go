@@ -101,7 +101,8 @@ func nodeDrainCommand(a *app) *cobra.Command {
 		Short: "Cordon nodes and move their pods elsewhere",
 		Long: `drain cordons the nodes and evicts their pods, one node at a time. It respects
 disruption budgets and grace periods, and leaves the pods of DaemonSets. After the
-timeout it reports what blocks each remaining pod.`,
+timeout it reports what blocks each remaining pod. If BIG-IPs serve Services, the node's
+pool members there are drained first: see "drover help services".`,
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, names []string) error {
 			cluster, err := a.load()
@@ -130,7 +131,7 @@ func nodeUncordonCommand(a *app) *cobra.Command {
 	return schedulingCommand(a, &cobra.Command{
 		Use: "uncordon NAME…", Short: "Let pods on nodes again",
 		Long: `uncordon makes the nodes schedulable again. It also restores service routes that an
-unfinished removal has withdrawn.`,
+unfinished removal has withdrawn, and the nodes' pool members on the BIG-IPs.`,
 	}, func(nodes []string) operation.Operation { return drain.Uncordon{Nodes: nodes} })
 }
 
@@ -186,9 +187,10 @@ func checkAdded(c *inventory.Cluster, names []string) error {
 	return nil
 }
 
-// drainFlags configure a drain. Except for --if-stuck, they are named after the flags of `kubectl drain`.
+// drainFlags configure a drain. Except for --if-stuck and --skip-bigip-wait, they are named after the flags of `kubectl drain`.
 type drainFlags struct {
 	force, emptyDir, noEviction bool  // --force, --delete-emptydir-data, --disable-eviction
+	skipBigIP                   bool  // --skip-bigip-wait
 	grace                       int64 // in seconds; negative: each pod's own grace period
 	timeout                     time.Duration
 	stuck                       stuckFlag
@@ -199,6 +201,7 @@ func (f *drainFlags) add(c *cobra.Command) {
 	flags.BoolVar(&f.force, "force", false, "also evict pods without a controller: they are lost")
 	flags.BoolVar(&f.emptyDir, "delete-emptydir-data", false, "also evict pods with emptyDir volumes: that data is lost")
 	flags.BoolVar(&f.noEviction, "disable-eviction", false, "delete pods instead of evicting them: disruption budgets are ignored")
+	flags.BoolVar(&f.skipBigIP, "skip-bigip-wait", false, "evict pods before the BIG-IPs have drained them: requests may fail")
 	flags.Int64Var(&f.grace, "grace-period", -1, "`seconds` for pods to terminate (-1: each pod's own setting)")
 	flags.DurationVar(&f.timeout, "timeout", 10*time.Minute, "how long draining one node may take")
 	f.stuck = stuckFlag(operation.LeftCordoned)
@@ -215,7 +218,7 @@ func checkTimeout(o operation.DrainOptions) error {
 
 func (f *drainFlags) options() operation.DrainOptions {
 	var o operation.DrainOptions
-	o.Force, o.DeleteEmptyDir, o.DisableEviction = f.force, f.emptyDir, f.noEviction
+	o.Force, o.DeleteEmptyDir, o.DisableEviction, o.SkipBigIPWait = f.force, f.emptyDir, f.noEviction, f.skipBigIP
 	if f.grace >= 0 {
 		o.GraceSeconds = &f.grace
 	}

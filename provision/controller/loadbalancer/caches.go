@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
 
+	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/internal/ltm"
 )
@@ -26,7 +27,7 @@ type caches struct {
 	services cache.Indexer // *corev1.Service, byNamespace and byAddress
 	slices   cache.Indexer // *slice, byService
 	pods     cache.Indexer // *pod, byNamespace those whose gate is closed; only pods with lbconfig.NamespaceLabel
-	nodes    cache.Indexer // *node; nil if members are pods
+	nodes    cache.Indexer // *node; only cordoned ones if members are pods
 }
 
 // The names of indexes.
@@ -222,6 +223,7 @@ type nodeState struct {
 	address  netip.Addr // not valid if the node is not to be a member
 	ready    bool
 	cordoned bool // or about to go
+	drained  bool // see kube.NodeState.MembersDrained
 }
 
 // announcesEnd reports whether a taint says that its node is about to go. Other taints only place pods.
@@ -235,7 +237,10 @@ func slimNode(n *corev1.Node) *node {
 	out.ready = slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
-	if _, excluded := n.Labels[corev1.LabelNodeExcludeBalancers]; excluded {
+	state := kube.NodeStateOf(n)
+	out.drained = state.MembersDrained
+	// A removal sets the label long before it evicts. Until then the node may have the only pods of a Service.
+	if _, excluded := n.Labels[corev1.LabelNodeExcludeBalancers]; excluded && (!state.CordonedToRemove || !state.ExcludedToRemove) {
 		return out
 	}
 	for _, a := range n.Status.Addresses {

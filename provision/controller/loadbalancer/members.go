@@ -18,16 +18,17 @@ import (
 
 // backends is what the members of one Service are made from.
 type backends struct {
-	kind   lbconfig.Members
-	slices []*slice
-	gated  map[types.UID]*pod // its pods that would be ready, if they have lbconfig.NamespaceLabel and are the members
-	nodes  []*node            // only if they are the members
+	kind    lbconfig.Members
+	slices  []*slice
+	gated   map[types.UID]*pod // its pods that would be ready, if they have lbconfig.NamespaceLabel and are the members
+	nodes   []*node            // only if they are the members
+	drained map[string]*node   // see drainedNodes
 }
 
 // cachedBackends reads the caches.
 func (s *session) cachedBackends(key ltm.Key) backends {
 	var nodes []*node
-	if s.nodes != nil {
+	if s.config.Members == lbconfig.Nodes {
 		nodes = typed[*node](s.nodes.List())
 	}
 	return s.backends(indexed[*slice](s.slices, byService, key.String()), nodes)
@@ -46,7 +47,7 @@ func (s *session) liveBackends(ctx context.Context, key ltm.Key) (backends, erro
 		found = append(found, slimSlice(&list.Items[i]))
 	}
 	var nodes []*node
-	for page := (metav1.ListOptions{Limit: 100}); s.nodes != nil; {
+	for page := (metav1.ListOptions{Limit: 100}); s.config.Members == lbconfig.Nodes; {
 		list, err := s.API.CoreV1().Nodes().List(ctx, page)
 		if err != nil {
 			return backends{}, fmt.Errorf("the members stay, because the Nodes cannot be read: %w", err)
@@ -62,7 +63,7 @@ func (s *session) liveBackends(ctx context.Context, key ltm.Key) (backends, erro
 }
 
 func (s *session) backends(found []*slice, nodes []*node) backends {
-	b := backends{kind: s.config.Members, slices: found, nodes: nodes, gated: map[types.UID]*pod{}}
+	b := backends{kind: s.config.Members, slices: found, nodes: nodes, gated: map[types.UID]*pod{}, drained: s.drainedNodes()}
 	if b.kind == lbconfig.Nodes {
 		return b
 	}
@@ -172,7 +173,8 @@ func empties(want ltm.Service, has ltm.State) bool {
 	})
 }
 
-// arrivals returns the pods that wait at their gates, and are up in all pools that they belong to.
+// arrivals returns the pods that wait at their gates, and are up in all pools that they belong to. A pod on a
+// drained node is not to be in any.
 func (b backends) arrivals(s *corev1.Service, has ltm.State) map[types.UID]bool {
 	up := map[types.UID]bool{}
 	for uid, p := range b.gated {
@@ -186,7 +188,7 @@ func (b backends) arrivals(s *corev1.Service, has ltm.State) map[types.UID]bool 
 		}
 		members := membersOf(has, ltm.Protocol(p.Protocol), uint16(p.Port))
 		b.each(p, func(e endpoint, port uint16, _ bool) {
-			if up[e.uid] && !slices.ContainsFunc(members, func(m ltm.MemberState) bool {
+			if up[e.uid] && b.drained[e.node] == nil && !slices.ContainsFunc(members, func(m ltm.MemberState) bool {
 				return m.Addr == netip.AddrPortFrom(e.address, port) && m.Up && !m.Draining
 			}) {
 				delete(up, e.uid)

@@ -86,6 +86,7 @@ func (d *device) serve(ctx context.Context, svc *corev1.Service) (notices []noti
 		}
 		want, general = translate(svc, from)
 	}
+	from.drainNodes(&want, has)
 	d.s.report.state(about, "", general...)
 	if len(want.Ports) == 0 {
 		d.conclude(svc, outcome{unplaced: true})

@@ -99,18 +99,20 @@ func (s *session) informers() (all []cache.Controller) {
 			return []string{p.Namespace}
 		})},
 	})
+	which := "spec.unschedulable=true"
 	if s.config.Members == lbconfig.Nodes {
-		changed := onChange(func(*node) { s.enqueueAll(s.devices...) })
-		changed.UpdateFunc = func(before, now any) {
-			if before.(*node).nodeState != now.(*node).nodeState {
-				s.enqueueAll(s.devices...)
-			}
-		}
-		s.nodes = inform(cache.InformerOptions{
-			ListerWatcher: listWatch(s.API, s.API.CoreV1().Nodes(), "", ""),
-			ObjectType:    &corev1.Node{}, Transform: transform(slimNode), Handler: changed, Indexers: cache.Indexers{},
-		})
+		which = ""
 	}
+	changed := onChange(func(*node) { s.enqueueAll(s.devices...) })
+	changed.UpdateFunc = func(before, now any) {
+		if before.(*node).nodeState != now.(*node).nodeState {
+			s.enqueueAll(s.devices...)
+		}
+	}
+	s.nodes = inform(cache.InformerOptions{
+		ListerWatcher: listWatch(s.API, s.API.CoreV1().Nodes(), "", which),
+		ObjectType:    &corev1.Node{}, Transform: transform(slimNode), Handler: changed, Indexers: cache.Indexers{},
+	})
 	return all
 }
 

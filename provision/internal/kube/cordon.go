@@ -40,6 +40,26 @@ func (c *Client) CordonToRemove(ctx context.Context, name string) error {
 	})
 }
 
+// drainManager is the field manager by which DrainMembers marks a Node, as an owner of spec.unschedulable. The API
+// server drops it when any client uncordons the node. An annotation would outlast `kubectl uncordon`, and make a
+// drain of the next `kubectl cordon`.
+const drainManager = "drover-bigip-drain"
+
+// DrainMembers asks the controller to drain a node's members on the BIG-IPs, until the node is uncordoned. It also
+// cordons the node. It does nothing if there is no such Node.
+func (c *Client) DrainMembers(ctx context.Context, name string) error {
+	state, err := c.NodeState(ctx, name)
+	if err != nil || !state.Exists() || state.MembersDrained {
+		return err
+	}
+	// With the UID, a Node that was deleted meanwhile is not created.
+	patch := fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": %q, "uid": %q}, "spec": {"unschedulable": true}}`, name, state.UID)
+	if _, err := c.typed.CoreV1().Nodes().Patch(ctx, name, types.ApplyPatchType, patch, metav1.PatchOptions{FieldManager: drainManager}); err != nil {
+		return fmt.Errorf("change Node %s: %w", name, err)
+	}
+	return nil
+}
+
 // Exclude stops the announcement of service addresses from a node.
 func (c *Client) Exclude(ctx context.Context, name string) error {
 	return c.patchUse(ctx, name, map[string]any{"metadata": map[string]any{

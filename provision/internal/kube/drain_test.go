@@ -319,6 +319,17 @@ func TestCordonAndExclude(t *testing.T) {
 	must(c.Cordon(t.Context(), "use", false))
 	must(c.Include(t.Context(), "use"))
 	see(NodeState{})
+	// The request to drain members outlasts a further cordon, and ends with any uncordon.
+	must(c.Cordon(t.Context(), "use", true))
+	must(c.DrainMembers(t.Context(), "use"))
+	must(c.Cordon(t.Context(), "use", true))
+	must(c.ApplyNode(t.Context(), Node{Name: "use", Arch: "amd64"}))
+	see(NodeState{Cordoned: true, MembersDrained: true})
+	must(c.patchUse(t.Context(), "use", map[string]any{"spec": map[string]any{"unschedulable": nil}}))
+	must(c.Cordon(t.Context(), "use", true))
+	see(NodeState{Cordoned: true})
+	must(c.Cordon(t.Context(), "use", false))
+	must(c.DrainMembers(t.Context(), "no-such"))
 	// An exclusion made by others stays.
 	must(c.patchUse(t.Context(), "use", map[string]any{"metadata": map[string]any{"labels": map[string]any{corev1.LabelNodeExcludeBalancers: "true"}}}))
 	must(c.Include(t.Context(), "use"))

@@ -23,6 +23,7 @@ type NodeState struct {
 	KubeletAlive     bool       // its kubelet reports its status, Ready or not
 	Cordoned         bool       // spec.unschedulable is set
 	CordonedToRemove bool       // drover cordoned it in order to remove it
+	MembersDrained   bool       // it is cordoned, and drover wants its members on the BIG-IPs drained
 	ExcludedToRemove bool       // drover excluded it in order to remove it
 	Excluded         bool       // it has the label exclude-from-external-load-balancers, from any client
 	ExcludedByOthers bool       // that label is "true", as Calico requires, and not drover's own exclusion
@@ -50,7 +51,7 @@ func (c *Client) NodeState(ctx context.Context, name string) (NodeState, error) 
 	case err != nil:
 		return NodeState{}, fmt.Errorf("get Node %s: %w", name, err)
 	}
-	return nodeStateOf(n), nil
+	return NodeStateOf(n), nil
 }
 
 // NodeStates returns the states of all nodes, sorted by name.
@@ -63,14 +64,14 @@ func (c *Client) NodeStates(ctx context.Context) ([]NodeState, error) {
 func (n Nodes) States() []NodeState {
 	var out []NodeState
 	for _, name := range slices.Sorted(maps.Keys(n)) {
-		out = append(out, nodeStateOf(n[name]))
+		out = append(out, NodeStateOf(n[name]))
 	}
 	return out
 }
 
-// nodeStateOf summarizes a Node. drover also excludes a new node until a test pod on it has been reached
+// NodeStateOf summarizes a Node. drover also excludes a new node until a test pod on it has been reached
 // (unverifiedAnnotation). That exclusion counts as ExcludedToRemove only if the node is cordoned too.
-func nodeStateOf(n *corev1.Node) NodeState {
+func NodeStateOf(n *corev1.Node) NodeState {
 	_, master := n.Labels["node-role.kubernetes.io/control-plane"]
 	return NodeState{
 		Name:             n.Name,
@@ -80,6 +81,7 @@ func nodeStateOf(n *corev1.Node) NodeState {
 		KubeletAlive:     kubeletAlive(n),
 		Cordoned:         n.Spec.Unschedulable,
 		CordonedToRemove: n.Spec.Unschedulable && n.Annotations[removingAnnotation] != "",
+		MembersDrained:   n.Spec.Unschedulable && slices.ContainsFunc(n.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return e.Manager == drainManager }),
 		ExcludedToRemove: n.Annotations[excludedAnnotation] != "" && (n.Annotations[unverifiedAnnotation] == "" || n.Spec.Unschedulable),
 		Excluded:         n.Labels[corev1.LabelNodeExcludeBalancers] != "", // any value counts, as in Kubernetes
 		ExcludedByOthers: n.Labels[corev1.LabelNodeExcludeBalancers] == "true" && n.Annotations[excludedAnnotation] == "",

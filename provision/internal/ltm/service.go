@@ -94,6 +94,9 @@ type MemberState struct {
 	Connections int  // open ones; -1: not known. Sync counts them only in pools with a member that is to go.
 }
 
+// Serves reports whether the member is the cluster's, and gets new connections.
+func (m MemberState) Serves() bool { return m.Up && !m.Draining && !m.Foreign }
+
 // Result is how a Service stands after Sync.
 type Result struct {
 	State

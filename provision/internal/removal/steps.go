@@ -36,6 +36,9 @@ type Drain struct {
 	IfStuck IfStuck
 	// Settle waits until the evicted pods are ready elsewhere before the next node is drained.
 	Settle bool
+	// Balanced means that BIG-IPs serve Services: the node's members there are drained before its pods are evicted.
+	// The operation sets it. With SkipBigIPWait, the eviction does not wait for that.
+	Balanced, SkipBigIPWait bool
 }
 
 // Check returns the reasons not to drain the nodes that are already known before the drain starts. Each names the flag
@@ -165,8 +168,12 @@ func drainID(node string) plan.ID { return id("drain", node) }
 // that the operator approves them. If the node is dead, its pods are deleted instead. A node is dead if it sends no
 // heartbeats and the check lives finds nothing running on its machine.
 func Drained(node string, lives LivenessCheck, d Drain, needs ...plan.ID) resource.Step {
+	want := plan.State{"pods": "none"}
+	if d.Balanced {
+		want[membersKey] = membersDrained
+	}
 	return resource.Step{
-		ID: drainID(node), Needs: needs, Want: plan.State{"pods": "none"}, Condition: true, Serial: "drain",
+		ID: drainID(node), Needs: needs, Want: want, Condition: true, Serial: "drain",
 		OnlyWaits: true, // it mostly waits, and can be stopped at any time
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			api, err := seen.Cluster.API(ctx)
@@ -181,7 +188,11 @@ func Drained(node string, lives LivenessCheck, d Drain, needs ...plan.ID) resour
 			if err != nil {
 				return nil, err
 			}
-			return drainState(pods, state), nil
+			have := drainState(pods, state)
+			if d.Balanced {
+				have[membersKey], err = d.membersState(ctx, seen.Cluster, state, len(pods) > 0)
+			}
+			return have, err
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			err := d.perform(ctx, w, node, checkLiveness(w, node, lives))
@@ -221,6 +232,11 @@ func requireDrained(ctx context.Context, access *cluster.Client, node string) er
 
 // perform drains a node and, with d.Settle, waits for the replacement pods. life checks whether the node is alive.
 func (d Drain) perform(ctx context.Context, w resource.Env, node string, life func(context.Context) (liveness, error)) error {
+	if d.Balanced {
+		if err := d.drainMembers(ctx, w, node); err != nil {
+			return err
+		}
+	}
 	api, err := w.Cluster.API(ctx)
 	if err != nil {
 		return err

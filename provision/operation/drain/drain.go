@@ -45,6 +45,7 @@ func (o Drain) Plan(in operation.Input) (*operation.Proposal, error) {
 		return nil, err
 	}
 	p := &operation.Proposal{Problems: o.Options.Check(in.Observed.API.Load, o.Nodes...)}
+	o.Options.Balanced = len(in.Cluster.ServingBigIPs()) > 0
 	for _, name := range o.Nodes {
 		cordon := removal.Cordon(name, true)
 		// drover does not connect to the nodes here, so only kubelet heartbeats show whether one is running.

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/removal"
@@ -39,7 +40,7 @@ func TestPlan(t *testing.T) {
 		"uncordon no node": {Uncordon{[]string{"n9"}}, state, nil, "", `no node "n9"`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, err := test.operation.Plan(operation.Input{Observed: test.state})
+			p, err := test.operation.Plan(operation.Input{Cluster: &inventory.Cluster{}, Observed: test.state})
 			if test.refused != "" {
 				if err == nil || !strings.Contains(err.Error(), test.refused) {
 					t.Errorf("%v", err)
@@ -61,5 +62,19 @@ func TestPlan(t *testing.T) {
 				t.Errorf("%v, and problems that %q permits", ids, override)
 			}
 		})
+	}
+}
+
+func TestMembersAreDrainedOnlyWithServices(t *testing.T) {
+	state := &observed.State{API: observed.API{Nodes: []kube.NodeState{{Name: "n1"}}}}
+	for services, want := range map[*inventory.Services]string{nil: "", {}: "drained"} {
+		c := &inventory.Cluster{BigIPs: []inventory.BigIP{{Name: "f5-a", Services: services}}}
+		p, err := Drain{Nodes: []string{"n1"}}.Plan(operation.Input{Cluster: c, Observed: state})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.Wanted.Items[1].Want["BIG-IP members"]; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -293,6 +293,7 @@ func (r *removing) warnOfRemoval() {
 func (r *removing) removal() removal.Steps {
 	in := r.in.Removal
 	in.Nodes, in.Drain, in.Services, in.Lists = r.p.Leaving, r.Drain, r.in.Cluster.ServiceCIDR, r.balancerIDs()
+	in.Drain.Balanced = len(r.in.Cluster.ServingBigIPs()) > 0
 	// drover reads routes only from BIG-IPs that it manages over SSH and can reach. Blind means that there are
 	// others. forgotten lists the steps that remove the nodes as BGP neighbors from the readable ones.
 	var forgotten []plan.ID

@@ -1,0 +1,45 @@
+package fleetbench
+
+import (
+	"testing"
+	"time"
+
+	"github.com/droverctl/drover/provision/fleettest"
+)
+
+// serving returns a cluster with two nodes, and a BIG-IP that has a services block.
+func serving(t *testing.T) (*fleettest.Fleet, *fleettest.Services) {
+	t.Helper()
+	f := fleettest.New(t, drover, fleettest.Config{Masters: 1, Nodes: 2})
+	f5 := f.AddBigIP("f5-a", "10.64.9.5").AddServices()
+	said(t, f, 0, "apply", "--auto-approve")
+	return f, f5
+}
+
+func TestMembersAreDrainedFirst(t *testing.T) {
+	t.Parallel()
+	f, f5 := serving(t)
+	const here, elsewhere = "10.128.0.70", "10.128.0.130"
+	f.Run(
+		fleettest.Pod{Namespace: "web", Name: "a", Node: "kube-node-1", Set: "web", Address: here},
+		fleettest.Pod{Namespace: "web", Name: "b", Node: "kube-node-2", Set: "web", Address: elsewhere},
+	)
+	f5.Serve("both", "192.0.2.10", time.Now(), here, elsewhere)
+	f5.Serve("alone", "192.0.2.11", time.Now(), here) // it serves until it is evicted
+	for _, verb := range []string{"drain", "remove"} {
+		says(t, said(t, f, 1, "node", verb, "kube-node-1", "--auto-approve", "--timeout=500ms"), "the BIG-IPs to send no new connections", "--skip-bigip-wait")
+		if f.Pods()["web/a"] != "kube-node-1" {
+			t.Fatalf("%s has evicted a pod that still gets connections", verb)
+		}
+	}
+	f5.Serve("both", "192.0.2.10", time.Now(), "-"+here, elsewhere)
+	said(t, f, 0, "node", "drain", "kube-node-1", "--auto-approve")
+	says(t, said(t, f, 0, "node", "drain", "kube-node-1"), "nothing to do")
+
+	// A member that no eviction ends, as after a run that was killed while it waited for a pod of a DaemonSet.
+	f5.Serve("host", "192.0.2.12", time.Now(), f.Host("kube-node-1").Address, elsewhere)
+	says(t, said(t, f, 1, "node", "drain", "kube-node-1", "--auto-approve", "--timeout=500ms"), "not seen to be drained")
+	said(t, f, 0, "node", "drain", "kube-node-1", "--auto-approve", "--skip-bigip-wait")
+	f.PowerOff("kube-node-1")
+	said(t, f, 0, "node", "drain", "kube-node-1", "--auto-approve", "--timeout=500ms")
+}

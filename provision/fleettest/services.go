@@ -1,0 +1,122 @@
+package fleettest
+
+import (
+	"encoding/base64"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/internal/icontrol"
+	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/ltm"
+)
+
+// Services is the management API of a BIG-IP with a services block. No controller runs: Serve does its work.
+type Services struct {
+	*bigiptest.Device
+
+	fleet  *Fleet
+	server *httptest.Server
+}
+
+// servicesKinds are the kinds that drover only uses in a cluster with a services block.
+func servicesKinds() []kind {
+	return []kind{
+		{"", "v1", "Event", "events", true},
+		{"admissionregistration.k8s.io", "v1", "MutatingAdmissionPolicy", "mutatingadmissionpolicies", false},
+		{"admissionregistration.k8s.io", "v1", "MutatingAdmissionPolicyBinding", "mutatingadmissionpolicybindings", false},
+	}
+}
+
+// AddServices gives the BIG-IP a services block with the partition k8s and the addresses 192.0.2.10 to 192.0.2.19.
+func (b *BigIP) AddServices() *Services {
+	s := &Services{Device: bigiptest.New(bigiptest.Options{AssumeUp: true, ManagersSave: true}), fleet: b.fleet}
+	s.AddUser("drover", "hunter2", bigiptest.Manager, "k8s")
+	s.AddPartition("k8s")
+	s.server = httptest.NewUnstartedServer(s.Device)
+	s.server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // killed clients cause TLS errors
+	s.server.StartTLS()
+	b.fleet.tb.Cleanup(s.server.Close)
+	b.services.Store(s)
+	b.fleet.api.services.Store(true)
+	b.fleet.save()
+	return s
+}
+
+// DropServices removes the services block from the inventory.
+func (b *BigIP) DropServices() {
+	b.services.Store(nil)
+	b.fleet.save()
+}
+
+func (s *Services) ca() string {
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.server.Certificate().Raw}))
+}
+
+// hcl returns the services block. s may be nil.
+func (s *Services) hcl() string {
+	if s == nil {
+		return ""
+	}
+	return fmt.Sprintf(`  services {
+    partition = "k8s"
+    user      = "drover"
+    password  = "hunter2"
+    addresses = ["192.0.2.10-192.0.2.19"]
+    urls      = [%q]
+    ca        = %q
+  }
+`, s.server.URL, s.ca())
+}
+
+// settings returns the data of the Secret that `drover apply` has written. The caller holds the mutex of the API.
+func (s *Services) settings() object {
+	return s.fleet.api.objects[kind{"", "v1", "Secret", "secrets", true}]["kube-system/"+lbconfig.SecretName]["data"].(object)
+}
+
+// DamageSettings makes the controller's settings unreadable.
+func (s *Services) DamageSettings() {
+	s.fleet.api.mu.Lock()
+	defer s.fleet.api.mu.Unlock()
+	s.settings()[lbconfig.SecretKey] = base64.StdEncoding.EncodeToString([]byte("{"))
+}
+
+// Serve puts a Service of the namespace web into the API and on the BIG-IP, and saves that. members are addresses of
+// pods, with a "-" before those that drain. It needs a cluster that `drover apply` has made.
+func (s *Services) Serve(name, address string, created time.Time, members ...string) {
+	tb, api := s.fleet.tb, s.fleet.api
+	tb.Helper()
+	api.mu.Lock()
+	api.put(kind{"", "v1", "Service", "services", true}, "web/"+name, object{
+		"kind": "Service", "apiVersion": "v1", "spec": object{"type": "LoadBalancer"},
+		"metadata": object{"name": name, "namespace": "web", "creationTimestamp": created.UTC().Format(time.RFC3339)},
+		"status":   object{"loadBalancer": object{"ingress": []any{object{"ip": address}}}},
+	})
+	text, _ := base64.StdEncoding.DecodeString(s.settings()[lbconfig.SecretKey].(string))
+	api.mu.Unlock()
+	config, err := lbconfig.Parse(text)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	client, err := icontrol.New(icontrol.Config{URL: s.server.URL, User: "drover", Password: "hunter2", CA: s.ca()})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	defer client.Close(tb.Context())
+	port := ltm.Port{Protocol: ltm.TCP, Port: 80}
+	for _, m := range members {
+		at, drains := strings.CutPrefix(m, "-")
+		port.Members = append(port.Members, ltm.Member{Addr: netip.MustParseAddrPort(at + ":80"), Draining: drains})
+	}
+	b := ltm.New([]*icontrol.Client{client}, "k8s", config.ClusterID, ltm.Options{})
+	_, err = b.Sync(tb.Context(), ltm.Service{Namespace: "web", Name: name, Address: netip.MustParseAddr(address), Ports: []ltm.Port{port}})
+	if err := errors.Join(err, b.Save(tb.Context())); err != nil {
+		tb.Fatal(err)
+	}
+}

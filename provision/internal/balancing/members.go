@@ -1,0 +1,87 @@
+package balancing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/listing"
+)
+
+// Members checks on the BIG-IPs that the controller has drained the pool members on one node.
+type Members struct {
+	settings lbconfig.Config
+	node     string
+	nodeOf   map[netip.Addr]string // for the addresses of all nodes with kube.NodeState.MembersDrained, and of their pods
+}
+
+// MembersOn asks the API which members are on a node for which kube.Client.DrainMembers was called. The BIG-IPs to
+// check are those of the controller's settings, which may be more or fewer than the inventory has.
+func MembersOn(ctx context.Context, api *kube.Client, node string) (m Members, err error) {
+	m = Members{node: node, nodeOf: map[netip.Addr]string{}}
+	if m.settings, err = liveSettings(ctx, api); err != nil {
+		return m, err
+	}
+	nodes, err := api.NodeStates(ctx)
+	if err != nil {
+		return m, err
+	}
+	for _, n := range nodes {
+		if !n.MembersDrained {
+			continue
+		}
+		pods, err := api.PodsOn(ctx, n.Name)
+		if err != nil {
+			return m, err
+		}
+		m.nodeOf[n.Address] = n.Name
+		for _, p := range pods {
+			if address, err := netip.ParseAddr(p.Status.PodIP); err == nil {
+				m.nodeOf[address] = n.Name
+			}
+		}
+	}
+	return m, nil
+}
+
+// Drained reads all BIG-IPs. It returns an error if one cannot be read, or sends new connections to the node although
+// the pool has a member elsewhere that could take them.
+func (m Members) Drained(ctx context.Context, masters cluster.Masters) error {
+	errs := make([]error, len(m.settings.Devices))
+	var asked sync.WaitGroup
+	for i, d := range m.settings.Devices {
+		asked.Go(func() {
+			held, err := Read(ctx, masters, d, m.settings.ClusterID)
+			if left := m.serving(held.Services); err == nil && len(left) > 0 {
+				err = fmt.Errorf("%s still sends clients of %s to the node; fix: `drover status` shows whether a controller leads and can use the BIG-IP",
+					d.Name, listing.Short(left, namedServices))
+			}
+			errs[i] = err
+		})
+	}
+	asked.Wait()
+	return errors.Join(errs...)
+}
+
+// serving names the Services with a member on the node that is yet to be drained.
+func (m Members) serving(services []ltm.State) (names []string) {
+	here := func(s ltm.MemberState) bool {
+		return m.nodeOf[s.Addr.Addr()] == m.node && !s.Draining && !s.Down && !s.Foreign
+	}
+	elsewhere := func(s ltm.MemberState) bool { return m.nodeOf[s.Addr.Addr()] == "" && s.Serves() }
+	for _, s := range services {
+		if slices.ContainsFunc(s.Ports, func(p ltm.PortState) bool {
+			return slices.ContainsFunc(p.Members, here) && slices.ContainsFunc(p.Members, elsewhere)
+		}) {
+			names = append(names, s.Namespace+"/"+s.Name)
+		}
+	}
+	return names
+}
