@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/capacity"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/observed"
@@ -24,10 +25,11 @@ type CapacitySummary = capacity.Summary
 
 // The parts of a summary.
 type (
-	CapacityAddresses = capacity.Addresses
-	CapacityDomain    = capacity.Domain
-	CapacityPeering   = capacity.Peering
-	CapacityRoom      = capacity.Room
+	CapacityAddresses      = capacity.Addresses
+	CapacityBigIPAddresses = capacity.BigIPAddresses
+	CapacityDomain         = capacity.Domain
+	CapacityPeering        = capacity.Peering
+	CapacityRoom           = capacity.Room
 )
 
 // CapacityReport is the result of the capacity checks.
@@ -80,9 +82,17 @@ func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, 
 	out := CapacityReport{Tier: task.Tier, Unreachable: map[string]error{}, Supposed: task.WhatIf.Supposed(c)}
 	in := capacity.Inputs{Cluster: c}
 	var v Survey
+	var access *cluster.Client // nil without a cluster
 	if task.Tier > 0 {
 		v = s.surveyAll(ctx)
-		out.Warnings = s.capacityFacts(ctx, &in, v)
+		var err error
+		if access, err = s.openCluster(ctx, v.Facts); err != nil {
+			out.Warnings = append(out.Warnings, loadUnknown(err))
+		}
+		if access != nil {
+			defer access.Close()
+		}
+		out.Warnings = append(out.Warnings, s.capacityFacts(ctx, &in, v, access)...)
 	}
 	in = task.WhatIf.Suppose(in) // apply the what-if assumptions
 	for _, name := range in.Unreachable {
@@ -100,6 +110,7 @@ func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, 
 		out.Checks = append(out.Checks, capacity.Tier2(in.Cluster, measured)...)
 	}
 	out.Summary, out.Growth = capacity.Summarize(in, fits), capacity.Grow(in, task.WhatIf.Like)
+	out.Warnings = append(out.Warnings, s.addressesLeft(ctx, access, out.Summary.BigIPAddresses)...)
 	checked := capacity.UpToTier(task.Tier)
 	// A waiver is reported as unused only if its check ran on all hosts, and without assumptions.
 	out.Checks, out.Notes = capacity.Waive(out.Checks, in.Cluster, s.Now(), func(id string) bool {
@@ -109,21 +120,21 @@ func ReportCapacity(ctx context.Context, c *inventory.Cluster, o fleet.Options, 
 	return out
 }
 
-// capacityFacts adds host facts and, if a cluster exists, its pods. It returns warnings.
-func (s surveyor) capacityFacts(ctx context.Context, in *capacity.Inputs, v Survey) []string {
+// capacityFacts adds host facts and, if access is not nil, the pods. It returns warnings.
+func (s surveyor) capacityFacts(ctx context.Context, in *capacity.Inputs, v Survey, access *cluster.Client) []string {
 	in.Hosts, in.Unreachable = map[string]capacity.HostFacts{}, slices.Sorted(maps.Keys(v.Unreachable))
 	for _, f := range v.Facts {
 		h, _ := s.Cluster.Host(f.Host)
 		in.Hosts[f.Host] = hostFacts(h, f)
 	}
-	load, err := s.loadOf(ctx, v.Facts)
+	if access == nil {
+		return nil
+	}
+	load, err := access.Load(ctx)
 	if err != nil {
 		return []string{loadUnknown(err)}
 	}
-	if load == nil {
-		return nil
-	}
-	return addLoad(in, *load)
+	return addLoad(in, load)
 }
 
 // loadUnknown returns the warning for a cluster whose pods could not be listed.
@@ -131,9 +142,9 @@ func loadUnknown(err error) string {
 	return fmt.Sprintf("the cluster could not be asked for its pods' requests, so only what the inventory declares is counted: %v", err)
 }
 
-// loadOf reads the pods and Nodes of the cluster, with credentials from the first master that can provide them. It
-// returns nil if no master belongs to a cluster yet.
-func (s surveyor) loadOf(ctx context.Context, facts []Facts) (*kube.Load, error) {
+// openCluster returns a client with credentials from the first master that can provide them. The caller closes it. It
+// is nil if no master belongs to a cluster yet.
+func (s surveyor) openCluster(ctx context.Context, facts []Facts) (*cluster.Client, error) {
 	var last error
 	for _, f := range facts {
 		h, _ := s.Cluster.Host(f.Host)
@@ -147,9 +158,7 @@ func (s surveyor) loadOf(ctx context.Context, facts []Facts) (*kube.Load, error)
 		}
 		access := s.Access(keys, s.Cluster.KubeMasters)
 		access.Open()
-		defer access.Close()
-		load, err := access.Load(ctx)
-		return &load, err
+		return access, nil
 	}
 	return nil, last
 }

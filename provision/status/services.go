@@ -3,9 +3,6 @@ package status
 import (
 	"context"
 	"fmt"
-	"net/netip"
-	"slices"
-	"sync"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/balancing"
@@ -84,15 +81,13 @@ func (o *Observation) Services(ctx context.Context) ServicesStatus {
 		return out
 	}
 	held, errs := make([]balancing.Held, len(devices)), make([]error, len(devices))
-	var asked sync.WaitGroup
-	for i, d := range devices {
-		if o.State.Phase != identity.Existing {
+	if o.State.Phase == identity.Existing {
+		held, errs = balancing.ReadAll(ctx, o.State.Access.Masters, devices, o.State.UID)
+	} else {
+		for i, d := range devices {
 			errs[i] = fmt.Errorf("%s: it is not asked, because no cluster was found: `drover status` says more", d.Name)
-			continue
 		}
-		asked.Go(func() { held[i], errs[i] = balancing.Read(ctx, o.State.Access.Masters, d, o.State.UID) })
 	}
-	asked.Wait()
 	found := balancing.Find(ctx, o.State.Access, o.Cluster)
 	if found.Err != nil {
 		out.Problems = append(out.Problems, fmt.Sprintf("the Services of type LoadBalancer could not be read: %v", found.Err))
@@ -112,12 +107,11 @@ func (o *Observation) Services(ctx context.Context) ServicesStatus {
 }
 
 func servingBigIP(d lbconfig.Device, held balancing.Held) ServingBigIP {
-	out := ServingBigIP{Name: d.Name, Partition: d.Partition, Services: []ServedService{}}
-	used := slices.Clone(held.Taken)
+	out := ServingBigIP{Name: d.Name, Partition: d.Partition, AddressesLeft: held.AddressesLeft(d), Services: []ServedService{}}
 	for _, s := range held.Services {
 		served := ServedService{Namespace: s.Namespace, Name: s.Name, Ports: []ServedPort{}}
 		if s.Address.IsValid() {
-			served.Address, used = s.Address.String(), append(used, s.Address)
+			served.Address = s.Address.String()
 		}
 		for _, p := range s.Ports {
 			port := ServedPort{Protocol: string(p.Protocol), Port: int(p.Port), Pool: p.Pool, Members: []PoolMember{}}
@@ -131,9 +125,6 @@ func servingBigIP(d lbconfig.Device, held balancing.Held) ServingBigIP {
 	for _, r := range d.Ranges {
 		out.Addresses += inventory.AddressRange(r).Size()
 	}
-	used = slices.DeleteFunc(used, func(a netip.Addr) bool { return !d.Contains(a) })
-	slices.SortFunc(used, netip.Addr.Compare)
-	out.AddressesLeft = out.Addresses - len(slices.Compact(used))
 	return out
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/fleettest"
 )
 
@@ -42,4 +43,15 @@ func TestMembersAreDrainedFirst(t *testing.T) {
 	said(t, f, 0, "node", "drain", "kube-node-1", "--auto-approve", "--skip-bigip-wait")
 	f.PowerOff("kube-node-1")
 	said(t, f, 0, "node", "drain", "kube-node-1", "--auto-approve", "--timeout=500ms")
+}
+
+func TestAddressesThatAreLeft(t *testing.T) {
+	t.Parallel()
+	f, f5 := serving(t)
+	f5.Serve("old", "192.0.2.10", time.Now().AddDate(-1, 0, 0))
+	f5.Serve("new", "192.0.2.11", time.Now())
+	says(t, said(t, f, 0, "capacity"), "addresses for Services: 8 of 10 left; they run out in 240 days, at 1 new Service in 30 days")
+	says(t, said(t, f, 0, "capacity", "-o", "json"), `"left": 8`, `"days_left": 240`)
+	f5.SetPhase(bigiptest.Unauthorized)
+	says(t, said(t, f, 0, "capacity"), "addresses for Services: 10; not known how many are left", "could not be counted: f5-a")
 }

@@ -75,6 +75,9 @@ func summaryRows(s readiness.CapacitySummary) []string {
 	for _, f5 := range s.BigIPs {
 		rows = append(rows, fmt.Sprintf("%s\t%d%s BGP sessions, %d%s routes", f5.Name, f5.Sessions, of(f5.MaxPeers), f5.Routes, of(f5.MaxRoutes)))
 	}
+	for _, f5 := range s.BigIPAddresses {
+		rows = append(rows, f5.Name+"\t"+addressesText(f5))
+	}
 	if s.Pods > 0 {
 		rows = append(rows, fmt.Sprintf("declared\t%s ask for %s CPU and %s", listing.Count(s.Pods, "pod"), cores(s.Declared.CPU), gibibytes(int64(s.Declared.Memory))))
 	}
@@ -85,6 +88,19 @@ func summaryRows(s readiness.CapacitySummary) []string {
 		rows = append(rows, fmt.Sprintf("room\t%s CPU and %s on %s", cores(s.Allocatable.CPU), gibibytes(int64(s.Allocatable.Memory)), listing.Count(s.Allocatable.Hosts, "host")))
 	}
 	return rows
+}
+
+// addressesText says how many addresses a BIG-IP has left for Services, and when they run out.
+func addressesText(a readiness.CapacityBigIPAddresses) string {
+	if a.Left == nil {
+		return fmt.Sprintf("addresses for Services: %d; not known how many are left", a.Total)
+	}
+	text := fmt.Sprintf("addresses for Services: %d of %d left", *a.Left, a.Total)
+	if f := a.Forecast; f != nil {
+		text += fmt.Sprintf("; they run out in %s, at %s in %s",
+			listing.Count(f.DaysLeft, "day"), listing.Count(f.Services, "new Service"), listing.Count(f.Days, "day"))
+	}
+	return text
 }
 
 // cores formats millicores as cores, without trailing zeros.

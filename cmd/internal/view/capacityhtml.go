@@ -186,6 +186,9 @@ func facts(s readiness.CapacitySummary) []fact {
 			limited("Routes", f5.Routes, int64(f5.MaxRoutes), "may be needed"),
 		)})
 	}
+	for _, f5 := range s.BigIPAddresses {
+		all = append(all, fact{Name: "BIG-IP " + f5.Name, Text: addressesText(f5)})
+	}
 	if s.Pods > 0 {
 		all = append(all, asking("Declared workloads", listing.Count(s.Pods, "pod")+" ask", s.Declared, s.Allocatable))
 	}

@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
+	"sync"
 	"time"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/icontrol"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
@@ -29,6 +32,32 @@ type Held struct {
 	Services []ltm.State  // of the cluster
 	Taken    []netip.Addr // addresses that others use
 	Unused   int          // nodes of the cluster that no pool uses
+}
+
+// AddressesLeft returns how many addresses in the ranges of the device neither the cluster nor others use.
+func (h Held) AddressesLeft(d lbconfig.Device) int {
+	used := slices.Clone(h.Taken)
+	for _, s := range h.Services {
+		used = append(used, s.Address)
+	}
+	used = slices.DeleteFunc(used, func(a netip.Addr) bool { return !d.Contains(a) })
+	slices.SortFunc(used, netip.Addr.Compare)
+	left := -len(slices.Compact(used))
+	for _, r := range d.Ranges {
+		left += inventory.AddressRange(r).Size()
+	}
+	return left
+}
+
+// ReadAll calls Read for all devices at once. The results are in their order.
+func ReadAll(ctx context.Context, masters cluster.Masters, devices []lbconfig.Device, uid string) ([]Held, []error) {
+	held, errs := make([]Held, len(devices)), make([]error, len(devices))
+	var asked sync.WaitGroup
+	for i, d := range devices {
+		asked.Go(func() { held[i], errs[i] = Read(ctx, masters, d, uid) })
+	}
+	asked.Wait()
+	return held, errs
 }
 
 // Read asks a device what it has for the cluster with this UID. It changes nothing. Its error names the device and a

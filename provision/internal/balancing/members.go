@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"sync"
 
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -54,19 +53,13 @@ func MembersOn(ctx context.Context, api *kube.Client, node string) (m Members, e
 // Drained reads all BIG-IPs. It returns an error if one cannot be read, or sends new connections to the node although
 // the pool has a member elsewhere that could take them.
 func (m Members) Drained(ctx context.Context, masters cluster.Masters) error {
-	errs := make([]error, len(m.settings.Devices))
-	var asked sync.WaitGroup
+	held, errs := ReadAll(ctx, masters, m.settings.Devices, m.settings.ClusterID)
 	for i, d := range m.settings.Devices {
-		asked.Go(func() {
-			held, err := Read(ctx, masters, d, m.settings.ClusterID)
-			if left := m.serving(held.Services); err == nil && len(left) > 0 {
-				err = fmt.Errorf("%s still sends clients of %s to the node; fix: `drover status` shows whether a controller leads and can use the BIG-IP",
-					d.Name, listing.Short(left, namedServices))
-			}
-			errs[i] = err
-		})
+		if left := m.serving(held[i].Services); errs[i] == nil && len(left) > 0 {
+			errs[i] = fmt.Errorf("%s still sends clients of %s to the node; fix: `drover status` shows whether a controller leads and can use the BIG-IP",
+				d.Name, listing.Short(left, namedServices))
+		}
 	}
-	asked.Wait()
 	return errors.Join(errs...)
 }
 

@@ -19,6 +19,8 @@ type Summary struct {
 	Addresses Addresses `json:"addresses"`
 	Mesh      int       `json:"mesh_sessions"` // BGP sessions between hosts; 0 without a full mesh
 	BigIPs    []Peering `json:"bigips"`
+	// BigIPAddresses has an entry for each BIG-IP with a services block. Summarize sets only the totals.
+	BigIPAddresses []BigIPAddresses `json:"bigip_addresses,omitempty"`
 
 	Pods     int  `json:"declared_pods"` // replicas of the workloads that the inventory declares
 	Declared Room `json:"declared"`      // requests of the declared workloads
@@ -134,6 +136,13 @@ func Summarize(in Inputs, fits Fits) Summary {
 	for _, f5 := range c.BigIPs {
 		// One session per host; one route per pod address block, and one for the service network.
 		s.BigIPs = append(s.BigIPs, Peering{f5.Name, len(c.Hosts()), f5.MaxPeers, allBlocks(c) + 1, f5.MaxRoutes})
+	}
+	for _, f5 := range c.ServingBigIPs() {
+		a := BigIPAddresses{Name: f5.Name}
+		for _, r := range f5.Services.Addresses {
+			a.Total += r.Size()
+		}
+		s.BigIPAddresses = append(s.BigIPAddresses, a)
 	}
 	s.Declared = *in.declaredRequests().room(0)
 	if in.Running != nil {

@@ -1,0 +1,42 @@
+package readiness
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/droverctl/drover/provision/internal/balancing"
+	"github.com/droverctl/drover/provision/internal/capacity"
+	"github.com/droverctl/drover/provision/internal/cluster"
+)
+
+// This file asks the BIG-IPs that have a services block, from a master as the controller does.
+
+// addressesLeft completes all, which has an entry for each of these BIG-IPs. It returns warnings. A BIG-IP is read even
+// if the API is down.
+func (s surveyor) addressesLeft(ctx context.Context, access *cluster.Client, all []capacity.BigIPAddresses) (warnings []string) {
+	if access == nil || len(all) == 0 {
+		return nil
+	}
+	devices := balancing.Devices(s.Cluster)
+	held, errs := balancing.ReadAll(ctx, access.Masters, devices, access.Bundle.UID())
+	found := balancing.Find(ctx, access, s.Cluster)
+	if found.Err != nil {
+		warnings = append(warnings, fmt.Sprintf("when the addresses on the BIG-IPs run out is not known: %v", found.Err))
+	}
+	for i, d := range devices {
+		if errs[i] != nil {
+			warnings = append(warnings, fmt.Sprintf("the addresses that are left could not be counted: %v", errs[i]))
+			continue
+		}
+		var created []time.Time
+		for _, service := range found.Services {
+			if service.AddressOn(d).IsValid() {
+				created = append(created, service.Created)
+			}
+		}
+		left := held[i].AddressesLeft(d)
+		all[i].Left, all[i].Forecast = &left, capacity.ForecastAddresses(left, created, s.Now())
+	}
+	return warnings
+}
