@@ -55,7 +55,7 @@ var PreflightChecks = []string{
 	"foreign-cluster", "foreign-cni", "foreign-etcd", "foreign-etcd-data", "foreign-kubelet", "foreign-kubernetes", "foreign-runtime",
 	"forward-policy", "hostname-twice", "inodes-free", "kernel-feature", "mac-twice", "machine-id-twice", "mtu-differs",
 	"network-overlap", "os-unproven", "package-missing", "port-taken", "port-unreachable", "product-uuid-twice", "puppet-managed", "read-only",
-	"selinux-enforcing", "sudo-logs", "swap-on", "systemd-missing", "unit-overridden",
+	"selinux-enforcing", "services-login", "sudo-logs", "swap-on", "systemd-missing", "unit-overridden",
 }
 
 func decodePreflight(b *block, p *Preflight) {

@@ -40,3 +40,20 @@ func (s surveyor) addressesLeft(ctx context.Context, access *cluster.Client, all
 	}
 	return warnings
 }
+
+// servicesLogins returns, by name, why BIG-IPs cannot be used. Without a connected master nothing is tried.
+func (s surveyor) servicesLogins(ctx context.Context) map[string]error {
+	masters, devices := s.Access(nil, s.Cluster.KubeMasters).Masters, balancing.Devices(s.Cluster)
+	if len(masters) == 0 {
+		return nil
+	}
+	// Any UID shows whether the partition can be read, and a new cluster has none yet.
+	_, errs := balancing.ReadAll(ctx, masters, devices, "preflight")
+	failed := map[string]error{}
+	for i, d := range devices {
+		if errs[i] != nil {
+			failed[d.Name] = errs[i]
+		}
+	}
+	return failed
+}

@@ -55,3 +55,12 @@ func TestAddressesThatAreLeft(t *testing.T) {
 	f5.SetPhase(bigiptest.Unauthorized)
 	says(t, said(t, f, 0, "capacity"), "addresses for Services: 10; not known how many are left", "could not be counted: f5-a")
 }
+
+func TestPreflightTriesTheLogin(t *testing.T) {
+	t.Parallel()
+	f := fleettest.New(t, drover, fleettest.Config{Masters: 1, Nodes: 1})
+	f5 := f.AddBigIP("f5-a", "10.64.9.5").AddServices()
+	said(t, f, 0, "preflight")
+	f5.AddUser("drover", "another", bigiptest.Manager, "k8s")
+	says(t, said(t, f, 1, "preflight"), "services-login", "correct user and password")
+}

@@ -53,7 +53,8 @@ BIG-IPs on the ports they will need. If a port has no listener, a unit drover-po
 listens for a few seconds; it ends even if drover is killed. preflight changes nothing
 else. With more than 16 new hosts, each tests BGP only with the masters and with the
 hosts next to it in the inventory. preflight also checks the capacity of new hosts;
-"drover capacity" checks the rest.
+"drover capacity" checks the rest. From a master, it logs in to each BIG-IP that has
+a services block.
 
 To accept a problem, waive it in the inventory with a reason:
 

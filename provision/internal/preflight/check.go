@@ -25,7 +25,9 @@ type Inputs struct {
 	Authorities map[string][]pki.Description
 	// NewBigIPs names the BIG-IPs with which the cluster is known to have no sessions yet.
 	NewBigIPs []string
-	Now       time.Time
+	// ServicesLogins holds, by name, why BIG-IPs could not be read with their services blocks. Each error ends in a fix.
+	ServicesLogins map[string]error
+	Now            time.Time
 	// Starts reports whether the plan starts or restarts a unit on a host. It is nil if there is no plan.
 	Starts func(host, unit string) bool
 }
@@ -90,6 +92,7 @@ var checks = []struct {
 	{"puppet-managed", puppetManaged},
 	{"ca-ends", caExpiry},
 	{"bgp-password", bgpPassword},
+	{"services-login", servicesLogin},
 }
 
 // each turns a check of one host into a check of all hosts.

@@ -29,6 +29,7 @@ type world struct {
 	forbids    map[string]bool // hosts whose sshd forwards nothing
 	a          map[string][]pki.Description
 	p          map[string]Puppet
+	logins     map[string]error
 }
 
 // well is a master and two nodes, bare, on which nothing stands in the way.
@@ -124,7 +125,7 @@ func (w *world) check() diag.Problems {
 		}
 		reach.Attempts = append(reach.Attempts, a)
 	}
-	return Check(Inputs{Cluster: w.c, Facts: w.f, Authorities: w.a, Puppet: w.p, Reach: reach, NewBigIPs: []string{"new"}, Now: today()})
+	return Check(Inputs{Cluster: w.c, Facts: w.f, Authorities: w.a, Puppet: w.p, Reach: reach, NewBigIPs: []string{"new"}, ServicesLogins: w.logins, Now: today()})
 }
 
 // bigIP adds one.

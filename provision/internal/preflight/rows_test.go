@@ -153,6 +153,14 @@ func rows(nginx survey.Listener) map[string]row {
 			change: func(w *world) { w.bigIP(inventory.ManageManual); w.c.BigIPs[0].Name = "new" },
 			want:   []string{"FAIL bgp-password new: its BGP sessions would have no password, so any machine with a host's address could announce routes to it"},
 		},
+		"a BIG-IP that refuses the login for Services": {
+			change: func(w *world) {
+				w.bigIP(inventory.ManageManual)
+				w.c.BigIPs[0].Services = &inventory.Services{}
+				w.logins = map[string]error{"f5": errors.New("f5: it refuses the login; fix: correct user and password in its services block")}
+			},
+			want: []string{"FAIL services-login f5: a master cannot read its partition for Services: it refuses the login"},
+		},
 		"a new BIG-IP that is to have no password": {
 			change: func(w *world) {
 				w.bigIP(inventory.ManageManual)

@@ -1,0 +1,23 @@
+package preflight
+
+import (
+	"strings"
+
+	"github.com/droverctl/drover/inventory/diag"
+)
+
+// servicesLogin reports each BIG-IP that the controller could not use with the settings of its services block.
+func servicesLogin(r checkInput) diag.Problems {
+	var all diag.Problems
+	for _, f5 := range r.Cluster.ServingBigIPs() {
+		if err := r.ServicesLogins[f5.Name]; err != nil {
+			why, fix, _ := strings.Cut(strings.TrimPrefix(err.Error(), f5.Name+": "), "; fix: ")
+			all = append(all, diag.Problem{
+				Host: f5.Name, Severity: diag.Error, At: f5.Services.Where.Block.Ptr(),
+				Measured: "its partition cannot be read", Wanted: "a login that can read the partition",
+				Summary: "a master cannot read its partition for Services: " + why, Fix: fix,
+			})
+		}
+	}
+	return all
+}
