@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"golang.org/x/crypto/ssh"
 
@@ -20,7 +19,7 @@ type BigIP struct {
 	Server        *hosttest.Server
 
 	fleet    *Fleet
-	services atomic.Pointer[Services] // nil without a services block
+	services *Services // nil without a services block
 }
 
 // runningConfig is the file that holds a BIG-IP's configuration, a line for each statement.
@@ -47,7 +46,7 @@ func (b *BigIP) hcl() string {
   no_password  = true
   ssh { port = %d }
 %s}
-`, b.Name, b.Address, b.Server.Port, b.services.Load().hcl())
+`, b.Name, b.Address, b.Server.Port, b.services.hcl())
 }
 
 // Config returns the statements of the running configuration.

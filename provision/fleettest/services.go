@@ -43,15 +43,14 @@ func (b *BigIP) AddServices() *Services {
 	s.server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // killed clients cause TLS errors
 	s.server.StartTLS()
 	b.fleet.tb.Cleanup(s.server.Close)
-	b.services.Store(s)
 	b.fleet.api.services.Store(true)
-	b.fleet.save()
+	b.SetServices(s)
 	return s
 }
 
-// DropServices removes the services block from the inventory.
-func (b *BigIP) DropServices() {
-	b.services.Store(nil)
+// SetServices writes the services block of s into the inventory, or removes the block if s is nil.
+func (b *BigIP) SetServices(s *Services) {
+	b.services = s
 	b.fleet.save()
 }
 
@@ -95,11 +94,34 @@ func (s *Services) Serve(name, address string, created time.Time, members ...str
 	api.mu.Lock()
 	api.put(kind{"", "v1", "Service", "services", true}, "web/"+name, object{
 		"kind": "Service", "apiVersion": "v1", "spec": object{"type": "LoadBalancer"},
-		"metadata": object{"name": name, "namespace": "web", "creationTimestamp": created.UTC().Format(time.RFC3339)},
+		"metadata": object{"name": name, "namespace": "web", "finalizers": []any{lbconfig.Finalizer}, "creationTimestamp": created.UTC().Format(time.RFC3339)},
 		"status":   object{"loadBalancer": object{"ingress": []any{object{"ip": address}}}},
 	})
-	text, _ := base64.StdEncoding.DecodeString(s.settings()[lbconfig.SecretKey].(string))
 	api.mu.Unlock()
+	port := ltm.Port{Protocol: ltm.TCP, Port: 80}
+	for _, m := range members {
+		at, drains := strings.CutPrefix(m, "-")
+		port.Members = append(port.Members, ltm.Member{Addr: netip.MustParseAddrPort(at + ":80"), Draining: drains})
+	}
+	s.asController(func(b *ltm.Balancer) error {
+		_, err := b.Sync(tb.Context(), ltm.Service{Namespace: "web", Name: name, Address: netip.MustParseAddr(address), Ports: []ltm.Port{port}})
+		return errors.Join(err, b.Save(tb.Context()))
+	})
+}
+
+// Remove takes Services of the namespace web off the BIG-IP, and does not save that.
+func (s *Services) Remove(names ...string) {
+	for _, name := range names {
+		s.asController(func(b *ltm.Balancer) error { return b.Remove(s.fleet.tb.Context(), "web", name) })
+	}
+}
+
+// asController calls do with a balancer for the cluster. An error ends the test.
+func (s *Services) asController(do func(*ltm.Balancer) error) {
+	tb := s.fleet.tb
+	s.fleet.api.mu.Lock()
+	text, _ := base64.StdEncoding.DecodeString(s.settings()[lbconfig.SecretKey].(string))
+	s.fleet.api.mu.Unlock()
 	config, err := lbconfig.Parse(text)
 	if err != nil {
 		tb.Fatal(err)
@@ -109,14 +131,7 @@ func (s *Services) Serve(name, address string, created time.Time, members ...str
 		tb.Fatal(err)
 	}
 	defer client.Close(tb.Context())
-	port := ltm.Port{Protocol: ltm.TCP, Port: 80}
-	for _, m := range members {
-		at, drains := strings.CutPrefix(m, "-")
-		port.Members = append(port.Members, ltm.Member{Addr: netip.MustParseAddrPort(at + ":80"), Draining: drains})
-	}
-	b := ltm.New([]*icontrol.Client{client}, "k8s", config.ClusterID, ltm.Options{})
-	_, err = b.Sync(tb.Context(), ltm.Service{Namespace: "web", Name: name, Address: netip.MustParseAddr(address), Ports: []ltm.Port{port}})
-	if err := errors.Join(err, b.Save(tb.Context())); err != nil {
+	if err := do(ltm.New([]*icontrol.Client{client}, "k8s", config.ClusterID, ltm.Options{})); err != nil {
 		tb.Fatal(err)
 	}
 }

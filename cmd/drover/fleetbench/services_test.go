@@ -45,17 +45,6 @@ func TestMembersAreDrainedFirst(t *testing.T) {
 	said(t, f, 0, "node", "drain", "kube-node-1", "--auto-approve", "--timeout=500ms")
 }
 
-func TestAddressesThatAreLeft(t *testing.T) {
-	t.Parallel()
-	f, f5 := serving(t)
-	f5.Serve("old", "192.0.2.10", time.Now().AddDate(-1, 0, 0))
-	f5.Serve("new", "192.0.2.11", time.Now())
-	says(t, said(t, f, 0, "capacity"), "addresses for Services: 8 of 10 left; they run out in 240 days, at 1 new Service in 30 days")
-	says(t, said(t, f, 0, "capacity", "-o", "json"), `"left": 8`, `"days_left": 240`)
-	f5.SetPhase(bigiptest.Unauthorized)
-	says(t, said(t, f, 0, "capacity"), "addresses for Services: 10; not known how many are left", "could not be counted: f5-a")
-}
-
 func TestPreflightTriesTheLogin(t *testing.T) {
 	t.Parallel()
 	f := fleettest.New(t, drover, fleettest.Config{Masters: 1, Nodes: 1})
@@ -63,4 +52,42 @@ func TestPreflightTriesTheLogin(t *testing.T) {
 	said(t, f, 0, "preflight")
 	f5.AddUser("drover", "another", bigiptest.Manager, "k8s")
 	says(t, said(t, f, 1, "preflight"), "services-login", "correct user and password")
+}
+
+func TestServicesFromTheOperatorsSide(t *testing.T) {
+	t.Parallel()
+	f, f5 := serving(t)
+	f5.Serve("old", "192.0.2.10", time.Now().AddDate(-1, 0, 0))
+	f5.Serve("new", "192.0.2.11", time.Now())
+	t.Run("capacity", func(t *testing.T) {
+		says(t, said(t, f, 0, "capacity"), "addresses for Services: 8 of 10 left; they run out in 240 days, at 1 new Service in 30 days")
+		says(t, said(t, f, 0, "capacity", "-o", "json"), `"left": 8`, `"days_left": 240`)
+		f5.SetPhase(bigiptest.Unauthorized)
+		defer f5.SetPhase(bigiptest.Running)
+		says(t, said(t, f, 0, "capacity"), "addresses for Services: 10; not known how many are left", "could not be counted: f5-a")
+	})
+	t.Run("settings that cannot be read strand no Service", func(t *testing.T) {
+		f5.DamageSettings()
+		f5.AddPartition("other")
+		f5.AddUser("drover", "hunter2", bigiptest.Manager, "")
+		for right, wrong := range map[string]string{"192.0.2.10-": "192.0.2.12-", `"k8s"`: `"other"`} {
+			rewrite(t, f, right, wrong)
+			says(t, said(t, f, 1, "apply", "--auto-approve"), "web/new has 192.0.2.11")
+			rewrite(t, f, wrong, right)
+		}
+		said(t, f, 0, "apply", "--auto-approve")
+		said(t, f, 0, "check")
+	})
+	t.Run("check after the last block is removed", func(t *testing.T) {
+		f.BigIPs[0].SetServices(nil)
+		defer f.BigIPs[0].SetServices(f5)
+		says(t, said(t, f, 2, "check"), "f5-a: the controller goes on")
+	})
+	t.Run("a reset that was killed before it saved", func(t *testing.T) {
+		f5.Remove("old", "new")
+		said(t, f, 0, "reset", "--confirm=fleet", "--with-workloads")
+		if f5.Reboot(); len(f5.Config().Virtuals) > 0 {
+			t.Errorf("a reboot brings back %v", f5.Config().Virtuals)
+		}
+	})
 }

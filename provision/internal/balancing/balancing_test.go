@@ -96,7 +96,7 @@ func TestRemovalIsFinished(t *testing.T) {
 	if err != nil || !strings.Contains(note, "save it on the BIG-IP") {
 		t.Errorf("got %v and the note %q", err, note)
 	}
-	expect("no virtual servers")
+	expect("none, but that may not be saved")
 }
 
 func TestFaults(t *testing.T) {

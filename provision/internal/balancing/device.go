@@ -122,12 +122,18 @@ func fixOf(err error, d lbconfig.Device) string {
 	return "correct that on the BIG-IP"
 }
 
+// Removal is the step that empties a device. It is always performed, because a device does not show whether it is saved:
+// an earlier run may have ended after its last deletion.
+type Removal struct{ resource.Step }
+
+// VerifiedByApply marks that the step reads the device again itself.
+func (Removal) VerifiedByApply() {}
+
 // Removed returns the step that removes all objects of the cluster with this UID from a device. The steps in needs
 // must stop the controllers, which would make them again, also after the plan was made.
-func Removed(d lbconfig.Device, uid string, needs []plan.ID) resource.Step {
-	empty := plan.State{"services": "no virtual servers"}
-	return resource.Step{
-		ID: plan.NewID(plan.ClusterHost, "services", d.Name), Needs: needs, Again: needs, Want: empty,
+func Removed(d lbconfig.Device, uid string, needs []plan.ID) Removal {
+	return Removal{resource.Step{
+		ID: plan.NewID(plan.ClusterHost, "services", d.Name), Needs: needs, Want: plan.State{"services": "no virtual servers"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			held, err := Read(ctx, seen.Cluster.Masters, d, uid)
 			if err != nil {
@@ -139,19 +145,19 @@ func Removed(d lbconfig.Device, uid string, needs []plan.ID) resource.Step {
 			case held.Unused > 0: // a run was cut off
 				return plan.State{"services": listing.Count(held.Unused, "unused node")}, nil
 			}
-			return empty, nil
+			return plan.State{"services": "none, but that may not be saved"}, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			ctx, cancel := context.WithTimeout(ctx, removeLimit)
 			defer cancel()
 			return with(ctx, w.Cluster.Masters, d, uid, func(b *ltm.Balancer) error {
 				err := b.RemoveAll(ctx)
-				if errors.Is(err, ltm.ErrNotSaved) { // all is deleted, and a further run could not tell
+				if errors.Is(err, ltm.ErrNotSaved) { // all is deleted, and the user may never be allowed to save
 					w.AddNote(fmt.Sprintf("%s: %v", d.Name, err))
 					return nil
 				}
 				return err
 			})
 		},
-	}
+	}}
 }

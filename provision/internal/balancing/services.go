@@ -80,7 +80,8 @@ type Found struct {
 	Unusable map[string]string
 }
 
-// Find reads the API for an inventory that has a services block.
+// Find reads the API. For an inventory without a services block it only reads the Secret, which the controller
+// goes on with after the last block is removed.
 func Find(ctx context.Context, access *cluster.Client, c *inventory.Cluster) Found {
 	api, err := access.API(ctx)
 	if err != nil {
@@ -93,6 +94,9 @@ func Find(ctx context.Context, access *cluster.Client, c *inventory.Cluster) Fou
 	var f Found
 	for _, d := range omitted(live.Devices, Devices(c)) {
 		f.Omitted = append(f.Omitted, d.Name)
+	}
+	if len(c.ServingBigIPs()) == 0 {
+		return f
 	}
 	if f.Services, err = listServices(ctx, api, lbconfig.Config{Default: c.ServingBigIPs()[0].Services.DefaultClass, Devices: Devices(c)}); err != nil {
 		return Found{Err: err}

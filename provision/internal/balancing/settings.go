@@ -3,7 +3,9 @@ package balancing
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -58,7 +61,7 @@ func Settings(c *inventory.Cluster, uid func() string, needs []plan.ID) resource
 		Object: secret, Needs: needs, At: first.Where.Block.Ptr(), UsesKeys: true,
 		Complete: func(ctx context.Context, api *kube.Client, obj *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 			live, err := liveSettings(ctx, api)
-			if err != nil {
+			if err != nil && !errors.As(err, new(unreadableError)) { // checkChanges decides whether it may be replaced
 				return nil, err
 			}
 			text, err := lbconfig.Config{
@@ -87,8 +90,14 @@ func summary(first *inventory.Services, devices []lbconfig.Device) map[string]st
 	return all
 }
 
-// liveSettings returns the settings in the cluster. They are zero if there is no Secret, or one that the controller
-// cannot read either.
+// unreadableError means that the Secret has settings that cannot be read. A controller that runs keeps its earlier ones.
+type unreadableError struct{ why error }
+
+func (e unreadableError) Error() string {
+	return fmt.Sprintf("the Secret %s cannot be used: %v; fix: `drover apply` writes it anew", lbconfig.SecretName, e.why)
+}
+
+// liveSettings returns the settings in the cluster. They are zero if there is no Secret, and with an unreadableError.
 func liveSettings(ctx context.Context, api *kube.Client) (lbconfig.Config, error) {
 	secret, err := api.Get(ctx, secretRef())
 	if secret == nil {
@@ -96,7 +105,10 @@ func liveSettings(ctx context.Context, api *kube.Client) (lbconfig.Config, error
 	}
 	encoded, _, _ := unstructured.NestedString(secret.Object, "data", lbconfig.SecretKey)
 	text, _ := base64.StdEncoding.DecodeString(encoded)
-	config, _ := lbconfig.Parse(text)
+	config, err := lbconfig.Parse(text)
+	if err != nil {
+		return config, unreadableError{err}
+	}
 	return config, nil
 }
 
@@ -139,6 +151,9 @@ func checkChanges(ctx context.Context, w resource.Env, devices []lbconfig.Device
 		return err
 	}
 	live, err := liveSettings(ctx, api)
+	if errors.As(err, new(unreadableError)) {
+		return checkRepair(ctx, api, w.Cluster.Masters, devices, uid)
+	}
 	if err != nil {
 		return err
 	}
@@ -155,6 +170,32 @@ func checkChanges(ctx context.Context, w resource.Env, devices []lbconfig.Device
 		}
 		if _, err := Read(ctx, w.Cluster.Masters, d, uid); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkRepair is checkChanges for live settings that cannot be read. Then the devices have to show that each address
+// of a Service is on one of them.
+func checkRepair(ctx context.Context, api *kube.Client, masters cluster.Masters, devices []lbconfig.Device, uid string) error {
+	services, err := listServices(ctx, api, lbconfig.Config{})
+	if err != nil {
+		return err
+	}
+	held, errs := ReadAll(ctx, masters, devices, uid)
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	kept := map[netip.Addr]bool{}
+	for i, d := range devices {
+		for _, s := range held[i].Services {
+			kept[s.Address] = kept[s.Address] || d.Contains(s.Address)
+		}
+	}
+	for _, s := range services {
+		if i := slices.IndexFunc(s.Addresses, func(a netip.Addr) bool { return !kept[a] }); i >= 0 {
+			return fmt.Errorf("the Secret cannot be read, and the Service %s has %s, which no services block has in both its addresses and its partition; "+
+				"fix: correct the inventory or, to write the settings anyway, run `kubectl delete secret -n kube-system %s`", s.Key, s.Addresses[i], lbconfig.SecretName)
 		}
 	}
 	return nil

@@ -50,6 +50,9 @@ func (b *Balancer) RemoveAll(ctx context.Context) error {
 		failures = append(failures, err)
 	}
 	failures = append(failures, b.Load(ctx), b.sweep(ctx, b.current()))
+	b.mu.Lock()
+	b.backlog.unsaved = true // an earlier process may have ended between its last deletion and the save
+	b.mu.Unlock()
 	saved := b.save(ctx, 0)
 	if err := errors.Join(failures...); err != nil {
 		return err

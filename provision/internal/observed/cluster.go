@@ -65,8 +65,6 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	}
 	if c.want.Health && c.API.Err == nil {
 		asked.Go(func() { c.API.Kubelets = c.askKubelets(ctx, snapshot) })
-	}
-	if c.want.Health && c.API.Err == nil && len(c.Cluster.ServingBigIPs()) > 0 {
 		asked.Go(func() { c.API.Balancing = balancing.Find(ctx, snapshot, c.Cluster) })
 	}
 	if c.want.Health && len(access.Masters) > 0 {

@@ -67,7 +67,7 @@ type API struct {
 	Serving error
 	// Kubelets is read only with Request.Health.
 	Kubelets Kubelets
-	// Balancing is read only with Request.Health, and if the inventory has a services block.
+	// Balancing is read only with Request.Health.
 	Balancing balancing.Found
 }
 
