@@ -29,6 +29,7 @@ type Virtual struct {
 	Persistence time.Duration  // how long a client's address stays with its member; 0 if it does not
 	IdleTimeout time.Duration  // of its protocol profile; 0 if indefinite
 	Enabled     bool           // it and its virtual address are enabled, and it listens on some VLAN
+	HTTP        bool           // it has an HTTP profile, and so counts requests
 	Profiles    []string
 	Rules       []string
 }
@@ -134,6 +135,7 @@ func virtualOf(s *store, o *object) Virtual {
 			v.Rules = append(v.Rules, k.path)
 		case k.space == profiles:
 			v.Profiles = append(v.Profiles, k.path)
+			v.HTTP = v.HTTP || used.kind.last() == "http"
 			v.IdleTimeout = max(v.IdleTimeout, used.seconds("idleTimeout"))
 		case used.kind.last() == "source-addr":
 			if v.Persistence = used.seconds("timeout"); v.Persistence == 0 {

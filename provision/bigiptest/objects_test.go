@@ -114,7 +114,7 @@ func TestConfig(t *testing.T) {
 	c.ok("POST", "ltm/data-group/internal", `{"name":"/k8s/g","type":"ip","records":[{"name":"10.0.0.1"},{"name":"10.1.0.0/16","data":"x"}]}`)
 	c.ok("PATCH", virtual, `{"persist":[{"name":"sticky"}],"rules":["r"],"source":"10.0.0.0/8","sourceAddressTranslation":{"type":"automap"}}`)
 	got := c.device.Config()
-	equal(t, got.Virtuals, "map[/k8s/web:{/k8s/web  192.0.2.1:80 tcp 10.0.0.0/8 /k8s/web automap 1m0s 5m0s true [/Common/fastL4] [/k8s/r]}]")
+	equal(t, got.Virtuals, "map[/k8s/web:{/k8s/web  192.0.2.1:80 tcp 10.0.0.0/8 /k8s/web automap 1m0s 5m0s true false [/Common/fastL4] [/k8s/r]}]")
 	equal(t, got.Pools, "map[/k8s/web:{/k8s/web  [/k8s/health] 1 round-robin none 0 [{/k8s/10.2.0.5:8080  10.2.0.5:8080 [/k8s/health] monitor-enabled up}]}]")
 	equal(t, got.Monitors["/k8s/health"], "{/k8s/health http 1s 4s 81 GET /?a\r\n }")
 	equal(t, got.Rules, "map[/k8s/r:when X {}]")
@@ -127,11 +127,13 @@ func TestStats(t *testing.T) {
 	c.ok("POST", pool+"/members", `{"name":"/k8s/fd00::6.80","session":"user-disabled"}`)
 	c.device.SetStats("/k8s/web", "/k8s/10.2.0.5:8080", bigiptest.Stats{Connections: 3})
 	c.device.SetStats("/k8s/web", "/k8s/fd00::6.80", bigiptest.Stats{Connections: 4})
-	c.device.SetStats("/k8s/web", "", bigiptest.Stats{BytesIn: 2})
+	c.device.SetStats("/k8s/web", "", bigiptest.Stats{BytesIn: 2, Requests: 9})
 	c.ok("GET", member+"/stats", "", `"serverside.curConns":{"value":3}`, `"monitorStatus":{"description":"up"}`, "!fd00")
 	c.ok("GET", pool+"/members/stats", "", `{"value":3}`, `{"value":4}`, `"addr":{"description":"fd00::6"}`)
 	c.ok("GET", pool+"/stats", "", `"serverside.curConns":{"value":7}`, `"activeMemberCnt":{"value":1}`)
-	c.ok("GET", "ltm/virtual/stats", "", `"clientside.bitsIn":{"value":16}`)
+	c.ok("GET", "ltm/virtual/stats", "", `"clientside.bitsIn":{"value":16}`, `"totRequests":{"value":0}`)
+	c.ok("PATCH", virtual, `{"profiles":["tcp","http"]}`)
+	c.ok("GET", "ltm/virtual/stats", "", `"totRequests":{"value":9}`)
 
 	c = manager(t, bigiptest.Options{Stats: func(string, string) bigiptest.Stats {
 		return bigiptest.Stats{Connections: int64(len(c.device.Config().Pools))}

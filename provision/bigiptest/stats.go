@@ -8,7 +8,7 @@ import (
 type Stats struct {
 	Connections      int64 // open now
 	TotalConnections int64
-	Requests         int64 // a device counts them only with an HTTP profile
+	Requests         int64 // Unverified: that a virtual server without an HTTP profile reports 0
 	BytesIn          int64
 	BytesOut         int64
 }
@@ -25,6 +25,7 @@ type row struct {
 	uri     string
 	side    string
 	values  props
+	noHTTP  bool          // it is a virtual server that counts no requests
 	sources map[key]Stats // what is added up, by the arguments of Options.Stats
 }
 
@@ -91,7 +92,7 @@ func rowOf(d *Device, o *object) row {
 			all = poolOf(d, pool).Members
 		}
 		r.side, enabled = "clientside", o.props["enabled"] == true
-		r.sources[key{o.path, ""}] = Stats{}
+		r.sources[key{o.path, ""}], r.noHTTP = Stats{}, !virtualOf(d.store, o).HTTP
 		destination := o.text("destination")
 		r.values = props{"tmName": o.path, "destination": destination[strings.LastIndex(destination, "/")+1:]}
 	}
@@ -133,7 +134,9 @@ func (r row) count(ask func(poolOrVirtual, member string) Stats) {
 	}
 	r.values[r.side+".curConns"], r.values[r.side+".totConns"] = sum.Connections, sum.TotalConnections
 	r.values[r.side+".bitsIn"], r.values[r.side+".bitsOut"] = 8*sum.BytesIn, 8*sum.BytesOut
-	r.values["totRequests"] = sum.Requests
+	if r.values["totRequests"] = sum.Requests; r.noHTTP {
+		r.values["totRequests"] = 0
+	}
 }
 
 // nested returns values as stats have them: a text as its description, a number as its value.

@@ -104,6 +104,9 @@ func settleProfiles(e edit, o *object) error {
 	has := map[string]bool{}
 	attach := func(name, context string) error {
 		p, err := e.use(o, profiles, "profile", name)
+		if err == nil && has["http"] && p.kind.last() == "http" { // Unverified: the text.
+			err = invalid("01070097:3: Virtual server %s lists duplicate profiles.", o.path)
+		}
 		if err == nil {
 			has[p.kind.last()] = true
 			side := map[string]string{"client-ssl": "clientside", "server-ssl": "serverside"}[p.kind.last()]
@@ -129,7 +132,7 @@ func settleProfiles(e edit, o *object) error {
 	switch {
 	case has["fastl4"] && len(attached) > 1:
 		return invalid("01070095:3: Virtual server %s lists incompatible profiles.", o.path)
-	case has["tcp"] && protocol != "tcp", has["udp"] && protocol != "udp": // Unverified: the text.
+	case (has["tcp"] || has["http"]) && protocol != "tcp", has["udp"] && protocol != "udp": // Unverified: the text.
 		return invalid("01070096:3: Virtual server %s lists profiles incompatible with its protocol.", o.path)
 	case has["websocket"] && !has["http"]:
 		return invalid("01070734:3: Required profile profile_http not present")

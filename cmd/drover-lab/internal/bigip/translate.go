@@ -23,7 +23,7 @@ func trafficOf(c bigiptest.Config) (traffic.Config, error) {
 		}
 		t.Virtuals = append(t.Virtuals, traffic.Virtual{
 			Name: v.Name, Destination: v.Destination, Protocol: v.Protocol, Source: v.Source, Pool: v.Pool,
-			Disabled: !v.Enabled || len(v.Rules) > 0, KeepSource: v.SNAT == "none",
+			Disabled: !v.Enabled || len(v.Rules) > 0, KeepSource: v.SNAT == "none", HTTP: v.HTTP,
 			Persistence: v.Persistence, IdleTimeout: v.IdleTimeout,
 		})
 	}

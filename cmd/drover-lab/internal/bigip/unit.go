@@ -135,7 +135,7 @@ func (u *unit) stats(poolOrVirtual, member string) bigiptest.Stats {
 	if member != "" {
 		c = u.plane.MemberCounters(poolOrVirtual, member)
 	}
-	return bigiptest.Stats{Connections: c.Current, TotalConnections: c.Total, BytesIn: c.BytesIn, BytesOut: c.BytesOut}
+	return bigiptest.Stats{Connections: c.Current, TotalConnections: c.Total, Requests: c.Requests, BytesIn: c.BytesIn, BytesOut: c.BytesOut}
 }
 
 // carry brings the traffic of the unit's group in step with its configuration. The virtual addresses of a pair

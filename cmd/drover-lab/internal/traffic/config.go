@@ -21,6 +21,7 @@ type Virtual struct {
 	Pool        string        // a pool's name, or ""
 	Disabled    bool          // it takes no new connections
 	KeepSource  bool          // members see the client's address, not the BIG-IP's
+	HTTP        bool          // it counts the requests of new connections
 	Persistence time.Duration // how long a client's address stays with its member after its last use; 0 is off
 	IdleTimeout time.Duration // a connection that is silent for so long is reset; 0 is never
 }
@@ -74,6 +75,7 @@ type Monitor struct {
 type Counters struct {
 	Current, Max, Total int64
 	BytesIn, BytesOut   int64 // from and to clients
+	Requests            int64 // of HTTP/1, if the virtual server counts them
 }
 
 // Network is where sockets are made. The zero value is the network namespace of this process.

@@ -17,6 +17,7 @@ type flow struct {
 	virtual     *virtual
 	member      *member
 	persistence *persistence // nil if the virtual server has none
+	http        bool
 	idleTimeout time.Duration
 	idle        *time.Timer // ends the flow; nil if it may be silent forever
 	ended       context.Context
@@ -68,7 +69,7 @@ func (p *Plane) admit(ctx context.Context, at port, client netip.Addr, tried []*
 			return nil
 		}
 	}
-	f := &flow{port: at, virtual: v, member: m, idleTimeout: v.IdleTimeout}
+	f := &flow{port: at, virtual: v, member: m, http: v.HTTP, idleTimeout: v.IdleTimeout}
 	f.ended, f.end = context.WithCancel(ctx)
 	if v.IdleTimeout > 0 {
 		f.idle = time.AfterFunc(v.IdleTimeout, f.end)

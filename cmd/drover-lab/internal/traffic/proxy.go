@@ -1,10 +1,12 @@
 package traffic
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
 	"net"
+	"net/http"
 	"net/netip"
 	"sync"
 	"time"
@@ -40,7 +42,16 @@ func (p *Plane) serveTCP(ctx context.Context, at port, client net.Conn) {
 		reset(server)
 	})
 	var both sync.WaitGroup
-	both.Go(func() { f.relay(server, client, func(n int) { p.carried(f, n, 0) }) })
+	var sent io.Reader = client
+	copied, copies := io.Pipe()
+	if f.http {
+		sent = io.TeeReader(client, copies)
+		both.Go(func() { p.countRequests(f, copied) })
+	}
+	both.Go(func() {
+		defer copies.Close()
+		f.relay(server, sent, func(n int) { p.carried(f, n, 0) })
+	})
 	f.relay(client, server, func(n int) { p.carried(f, 0, n) })
 	both.Wait()
 	if f.ended.Err() == nil && stop() { // both ends have closed in order
@@ -49,8 +60,27 @@ func (p *Plane) serveTCP(ctx context.Context, at port, client net.Conn) {
 	}
 }
 
+// countRequests reads all that a client sends, and counts its requests up to the first that asks for another
+// protocol, such as WebSocket, or is not HTTP/1. Unverified: what a device does with the latter; here it passes.
+func (p *Plane) countRequests(f *flow, sent io.Reader) {
+	for buffered := bufio.NewReader(sent); ; {
+		request, err := http.ReadRequest(buffered)
+		if err != nil {
+			break
+		}
+		p.mu.Lock()
+		f.virtual.counters.Requests++
+		f.member.counters.Requests++
+		p.mu.Unlock()
+		if _, err := io.Copy(io.Discard, request.Body); err != nil || request.Header.Get("Upgrade") != "" {
+			break
+		}
+	}
+	_, _ = io.Copy(io.Discard, sent) // the relay reports what goes wrong
+}
+
 // relay copies one direction of a TCP connection, and passes on its end: a FIN as a FIN, all else as a RST.
-func (f *flow) relay(to, from net.Conn, count func(int)) {
+func (f *flow) relay(to net.Conn, from io.Reader, count func(int)) {
 	_, err := io.CopyBuffer(counting{to, count}, struct{ io.Reader }{from}, make([]byte, 16<<10))
 	if err != nil || to.(*net.TCPConn).CloseWrite() != nil {
 		f.end()

@@ -284,13 +284,32 @@ func TestCountersAndHalfClose(t *testing.T) {
 	r := newRig(t, "tcp")
 	c := r.dial(2)
 	r.same(who(c), "a")
-	if got, want := r.plane.MemberCounters("p", "a"), (Counters{1, 1, 1, 2, 12}); got != want {
+	if got, want := r.plane.MemberCounters("p", "a"), (Counters{1, 1, 1, 2, 12, 0}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	io.WriteString(c, "?\n")
 	c.(*net.TCPConn).CloseWrite()
 	r.same(string(must(io.ReadAll(c))), "a 127.0.0.1\n")
-	await(t, "the connection is counted as closed", func() bool { return r.plane.VirtualCounters("v") == Counters{0, 1, 1, 4, 24} })
+	await(t, "the connection is counted as closed", func() bool { return r.plane.VirtualCounters("v") == Counters{0, 1, 1, 4, 24, 0} })
+}
+
+func TestRequestsAreCountedUpToAnUpgrade(t *testing.T) {
+	const get = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
+	sent := get + fmt.Sprintf("POST / HTTP/1.1\r\nContent-Length: %d\r\n\r\n%s", len(get), get) +
+		"GET / HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n" + get + strings.Repeat("\x81"+strings.Repeat("x", 999)+"\n", 100)
+	for counts, want := range map[bool]int64{true: 3, false: 0} {
+		r := newRig(t, "tcp")
+		r.virtual.HTTP = counts
+		r.apply()
+		c := r.dial(2)
+		io.WriteString(c, sent)
+		c.(*net.TCPConn).CloseWrite()
+		r.same(string(must(io.ReadAll(c))), strings.Repeat("a 127.0.0.1\n", strings.Count(sent, "\n")))
+		await(t, "the connection is counted as closed", func() bool { return r.plane.VirtualCounters("v").Current == 0 })
+		if v, m := r.plane.VirtualCounters("v"), r.plane.MemberCounters("p", "a"); v.Requests != want || m.Requests != want {
+			t.Errorf("got %+v and %+v, want %d requests", v, m, want)
+		}
+	}
 }
 
 func TestAVirtualServerThatCannotListenStopsNoOther(t *testing.T) {
