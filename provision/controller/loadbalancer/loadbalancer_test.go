@@ -229,10 +229,12 @@ func TestNodesAsMembers(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	w := newWorld(t, 1)
+	var n atomic.Int64
 	w.replace(bigiptest.Options{AssumeUp: true, Stats: func(string, string) bigiptest.Stats {
-		return bigiptest.Stats{Connections: 2, TotalConnections: 30, Requests: 400, BytesIn: 5, BytesOut: 6}
+		return bigiptest.Stats{Connections: 2, TotalConnections: 7 + 30*n.Load(), Requests: 7 + 400*n.Load()}
 	}})
-	w.start().expose("web")
+	w.start().expose("web", func(s *corev1.Service) { s.Spec.Ports[0].AppProtocol = new("http") })
+	w.expose("plain")
 	w.endpoints("web", "1", "2")
 	scrape := func() string {
 		page := httptest.NewRecorder()
@@ -240,11 +242,16 @@ func TestMetrics(t *testing.T) {
 		return page.Body.String()
 	}
 	const web = `{bigip="f5-0",namespace="shop",service="web"`
+	w.eventually("the first numbers", func() bool { return strings.Count(scrape(), "\ndrover_bigip_service_connections_total") == 2 })
+	n.Add(1)
 	for _, line := range []string{
-		`up{bigip="f5-0"} 1`, `addresses{bigip="f5-0",state="free"} 2`, "service_members" + web + `,state="up"} 2`,
+		`up{bigip="f5-0"} 1`, `addresses{bigip="f5-0",state="free"} 1`, "service_members" + web + `,state="up"} 2`,
 		"service_open_connections" + web + "} 2", "service_connections_total" + web + "} 30", "service_requests_total" + web + "} 400",
 	} {
 		w.eventually(line, func() bool { return strings.Contains(scrape(), "\ndrover_bigip_"+line+"\n") })
+	}
+	if page := scrape(); strings.Count(page, "\ndrover_bigip_service_requests_total") != 1 {
+		t.Errorf("requests that nothing counts must be left out:\n%s", page)
 	}
 	w.bigips[0].SetPhase(bigiptest.Away)
 	w.eventually("no old numbers", func() bool {

@@ -30,7 +30,7 @@ func newCollector(current func() *session) collector {
 		members:     ofService("members", "Members of the Service's pools that are up, down, checking or draining.", "state"),
 		open:        ofService("open_connections", "Connections of clients that are open."),
 		connections: ofService("connections_total", "Connections of clients."),
-		requests:    ofService("requests_total", "Requests. A BIG-IP counts them only on virtual servers with an HTTP profile."),
+		requests:    ofService("requests_total", "Requests of clients to ports with appProtocol http. A Service without such a port has none."),
 		bytes:       ofService("bytes_total", "Bytes from clients (in) and to clients (out).", "direction"),
 	}
 }
@@ -85,7 +85,9 @@ func (c collector) collect(out chan<- prometheus.Metric, d *device) {
 		if t, known := traffic[key]; known {
 			send(c.open, prometheus.GaugeValue, float64(t.Open), key.Namespace, key.Name)
 			send(c.connections, prometheus.CounterValue, float64(t.Connections), key.Namespace, key.Name)
-			send(c.requests, prometheus.CounterValue, float64(t.Requests), key.Namespace, key.Name)
+			if t.HTTP {
+				send(c.requests, prometheus.CounterValue, float64(t.Requests), key.Namespace, key.Name)
+			}
 			send(c.bytes, prometheus.CounterValue, float64(t.BytesIn), key.Namespace, key.Name, "in")
 			send(c.bytes, prometheus.CounterValue, float64(t.BytesOut), key.Namespace, key.Name, "out")
 		}

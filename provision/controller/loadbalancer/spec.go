@@ -51,6 +51,7 @@ func translate(s *corev1.Service, from backends) (ltm.Service, []notice) {
 	}
 	for _, p := range s.Spec.Ports {
 		port := ltm.Port{Protocol: ltm.Protocol(p.Protocol), Port: uint16(p.Port), Members: from.members(s, p)}
+		port.HTTP = strings.EqualFold(valueOr(p.AppProtocol, ""), "http")
 		switch {
 		case port.Protocol != ltm.TCP && port.Protocol != ltm.UDP:
 			notices = append(notices, warning("UnsupportedPort", "port %d is not served: its protocol is %s, and only TCP and UDP are balanced", p.Port, p.Protocol))

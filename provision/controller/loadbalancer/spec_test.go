@@ -84,8 +84,8 @@ func TestFieldsOfAService(t *testing.T) {
 		s.Spec.LoadBalancerSourceRanges = []string{" 10.1.2.3/16"}
 		s.Spec.Ports = append(s.Spec.Ports, corev1.ServicePort{Protocol: corev1.ProtocolUDP, Port: 53}, corev1.ServicePort{Protocol: corev1.ProtocolSCTP, Port: 9})
 		s.Annotations = map[string]string{lbconfig.AnnotationMonitor: "/healthz", lbconfig.AnnotationIdleTimeout: "1h"}
-	}, one), "Ports:[{Protocol:TCP Port:80 Monitor:{Kind:http Port:0 Path:/healthz Interval:0s} Members:[{Addr:10.0.0.1:8080 Draining:false}]} "+
-		"{Protocol:UDP Port:53 Monitor:{Kind: Port:0 Path: Interval:0s} Members:[{Addr:10.0.0.1:8080 Draining:false}]}] "+
+	}, one), "Ports:[{Protocol:TCP Port:80 HTTP:false Monitor:{Kind:http Port:0 Path:/healthz Interval:0s} Members:[{Addr:10.0.0.1:8080 Draining:false}]} "+
+		"{Protocol:UDP Port:53 HTTP:false Monitor:{Kind: Port:0 Path: Interval:0s} Members:[{Addr:10.0.0.1:8080 Draining:false}]}] "+
 		"SourceRanges:[10.1.0.0/16] Affinity:3h0m0s KeepSource:true IdleTimeout:1h0m0s} SourceKept UnsupportedPort")
 	expectEnd(t, translated(func(s *corev1.Service) {
 		s.Annotations = map[string]string{

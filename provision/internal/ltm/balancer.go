@@ -43,6 +43,7 @@ type entry struct {
 	loaded  bool         // have comes from Load, and no Sync has used it yet
 	updated uint64       // the balancer's clock when Sync last set have
 	timers  timers
+	meter   meter
 	inStep  [32]byte // digest of the Service that the last Sync has left nothing to write for
 }
 

@@ -24,7 +24,7 @@ type reading struct {
 	leftover []netip.Addr
 }
 
-// Load reads all that the cluster has on the active unit, in 15 requests however much that is. It
+// Load reads all that the cluster has on the active unit, in 16 requests however much that is. It
 // fails, and keeps what was known, if the login or the partition is wrong, or if the device is not
 // ready before and after. Calls of Sync go on meanwhile.
 //

@@ -23,11 +23,12 @@ const (
 	kindPersistence kind = "persistence/source-addr"
 	kindProfileTCP  kind = "profile/tcp"
 	kindProfileUDP  kind = "profile/udp"
+	kindProfileHTTP kind = "profile/http"
 )
 
 // serviceKinds returns the kinds of objects that a Service consists of.
 func serviceKinds() []kind {
-	return []kind{kindVirtual, kindPool, kindMonitorTCP, kindMonitorHTTP, kindMonitorICMP, kindPersistence, kindProfileTCP, kindProfileUDP}
+	return []kind{kindVirtual, kindPool, kindMonitorTCP, kindMonitorHTTP, kindMonitorICMP, kindPersistence, kindProfileTCP, kindProfileUDP, kindProfileHTTP}
 }
 
 func (k kind) collection() string { return "tm/ltm/" + string(k) }
@@ -78,7 +79,10 @@ func (all objects) owns(r ref) bool {
 type profile struct {
 	FullPath string `json:"fullPath"`
 	Context  string `json:"context"`
+	http     bool   // the device has said that it is an HTTP profile
 }
+
+func (p profile) isHTTP() bool { return p.http }
 
 type member struct {
 	fullPath    string
@@ -121,7 +125,12 @@ type virtualItem struct {
 	Disabled                        bool
 	SourceAddressTranslation        struct{ Type string }
 	Persist                         []struct{ Name, Partition string }
-	ProfilesReference               struct{ Items []profile }
+	ProfilesReference               struct{ Items []profileItem }
+}
+
+type profileItem struct {
+	FullPath, Context string
+	NameReference     struct{ Link string } // to the profile in the collection of its kind; since version 12
 }
 
 type memberItem struct{ FullPath, Address, Description, Session, State string }
@@ -142,7 +151,9 @@ func (it item) object(k kind, mark string) object {
 		for _, p := range it.Persist {
 			persist = append(persist, "/"+p.Partition+"/"+p.Name)
 		}
-		o.profiles = it.ProfilesReference.Items
+		for _, p := range it.ProfilesReference.Items {
+			o.profiles = append(o.profiles, profile{p.FullPath, p.Context, strings.Contains(p.NameReference.Link, kindProfileHTTP.collection()+"/")})
+		}
 		o.settings = settings{
 			"destination": it.Destination, "ipProtocol": it.IPProtocol, "pool": it.Pool,
 			"source":           strings.NewReplacer("%0/", "/", "any6", "::").Replace(it.Source),
@@ -164,6 +175,7 @@ func (it item) object(k kind, mark string) object {
 		o.settings = settings{"timeout": scalar(it.Timeout)}
 	case kindProfileTCP, kindProfileUDP:
 		o.settings = settings{"idleTimeout": scalar(it.IdleTimeout)}
+	case kindProfileHTTP: // it inherits all
 	default:
 		o.settings = settings{
 			"interval": scalar(it.Interval), "timeout": scalar(it.Timeout), "destination": it.Destination,

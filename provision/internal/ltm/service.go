@@ -34,6 +34,7 @@ const (
 type Port struct {
 	Protocol Protocol
 	Port     uint16
+	HTTP     bool // clients speak plain HTTP/1 over TCP: an HTTP profile counts their requests
 	Monitor  Monitor
 	Members  []Member
 }
@@ -113,13 +114,14 @@ type Change struct {
 	Repair bool   // it restores what was changed or lost on the device while the Service stayed the same
 }
 
-// Traffic is the sum over the virtual servers of a Service. Totals start anew when the device
-// restarts or fails over, and fall when a virtual server is deleted.
+// Traffic is the sum over the virtual servers of a Service. Totals begin at 0 with the first call of Stats that
+// finds the Service, and never fall: not when the device restarts or fails over, nor when a virtual server is deleted.
 type Traffic struct {
 	Open              uint64 // connections now
 	Connections       uint64 // total
-	Requests          uint64 // total; the device counts them only on virtual servers with an HTTP profile
+	Requests          uint64 // total
 	BytesIn, BytesOut uint64 // totals, from and to clients
+	HTTP              bool   // a virtual server has an HTTP profile; otherwise Requests says nothing
 }
 
 // Options tune a Balancer. The zero value is for production.

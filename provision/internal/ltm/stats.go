@@ -64,7 +64,8 @@ func (b *Balancer) Stats(ctx context.Context) (map[Key]Traffic, error) {
 	for _, row := range rows {
 		name, _ := strings.CutPrefix(row["tmName"].Description, b.owner.fullPath(""))
 		key, _, _, _ := b.owner.parse(name)
-		if e := b.services[key]; e == nil || !e.have.owns(ref{kindVirtual, name}) || row["clientside.totConns"].Value == nil {
+		e, virtual := b.services[key], ref{kindVirtual, name}
+		if e == nil || !e.have.owns(virtual) || row["clientside.totConns"].Value == nil {
 			continue
 		}
 		number := func(name string) uint64 {
@@ -73,13 +74,43 @@ func (b *Balancer) Stats(ctx context.Context) (map[Key]Traffic, error) {
 			}
 			return *row[name].Value
 		}
-		sum := traffic[key]
-		sum.Open += number("clientside.curConns")
-		sum.Connections += number("clientside.totConns")
-		sum.Requests += number("totRequests")
-		sum.BytesIn += number("clientside.bitsIn") / 8
-		sum.BytesOut += number("clientside.bitsOut") / 8
+		e.meter.add(unit, virtual, Traffic{
+			Connections: number("clientside.totConns"), Requests: number("totRequests"),
+			BytesIn: number("clientside.bitsIn") / 8, BytesOut: number("clientside.bitsOut") / 8,
+		})
+		sum := e.meter.total
+		sum.Open = traffic[key].Open + number("clientside.curConns")
+		sum.HTTP = traffic[key].HTTP || row["totRequests"].Value != nil && slices.ContainsFunc(e.have[virtual].profiles, profile.isHTTP)
 		traffic[key] = sum
 	}
 	return traffic, nil
+}
+
+// meter adds up by how much the counters of a Service's virtual servers grow. Their plain sum would fall when one of
+// them is deleted, and jump with a failover. Prometheus would take either for a burst, and an autoscaler would act on it.
+type meter struct {
+	unit  *icontrol.Client // that last is from
+	last  map[ref]Traffic
+	total Traffic
+}
+
+// add takes the counters of a virtual server. The first of each unit are only what later ones are compared with.
+func (m *meter) add(unit *icontrol.Client, virtual ref, now Traffic) {
+	if m.unit != unit {
+		m.unit, m.last = unit, map[ref]Traffic{}
+	}
+	before, known := m.last[virtual]
+	if m.last[virtual] = now; !known {
+		return
+	}
+	growth := func(before, now uint64) uint64 {
+		if now < before { // the counter has begun anew
+			return now
+		}
+		return now - before
+	}
+	m.total.Connections += growth(before.Connections, now.Connections)
+	m.total.Requests += growth(before.Requests, now.Requests)
+	m.total.BytesIn += growth(before.BytesIn, now.BytesIn)
+	m.total.BytesOut += growth(before.BytesOut, now.BytesOut)
 }

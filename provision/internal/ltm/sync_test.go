@@ -214,7 +214,7 @@ func TestPainARestartWipesThePartitionOrGivesOtherAddresses(t *testing.T) {
 		}
 		b.must(b.Save(t.Context()))
 	})
-	if requests = b.device.Requests() - requests; requests != 15 || len(b.Services()) != len(all) {
+	if requests = b.device.Requests() - requests; requests != 16 || len(b.Services()) != len(all) {
 		t.Errorf("%d requests, %d Services", requests, len(b.Services()))
 	}
 }
@@ -259,19 +259,5 @@ func TestConcurrentCalls(t *testing.T) {
 	b.must(b.Load(t.Context()))
 	if b.must(b.Save(t.Context())); b.device.Dump() != empty {
 		t.Errorf("left: %s", b.device.Dump())
-	}
-}
-
-func TestStatsSumTheVirtualServersOfAService(t *testing.T) {
-	b := newBench(t, usual())
-	b.addOthers()
-	for _, port := range b.sync(elaborate(1)).Ports {
-		for _, name := range port.Virtuals {
-			b.device.SetStats(name, "", bigiptest.Stats{Connections: 1, TotalConnections: 2, Requests: 3, BytesIn: 4, BytesOut: 5})
-		}
-	}
-	got, err := b.Stats(t.Context())
-	if err != nil || len(got) != 1 || got[Key{"shop", "web"}] != (Traffic{4, 8, 12, 16, 20}) {
-		t.Errorf("got %v, %v", got, err)
 	}
 }

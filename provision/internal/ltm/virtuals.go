@@ -79,12 +79,13 @@ func (p *steps) virtuals(s situation, port wantedPort, kept map[ref]bool) {
 		case !available:
 		case !exists:
 			w := s.creation(want, needs)
-			w.body["profiles"] = []profile{{port.profile, "all"}}
+			w.body["profiles"] = s.profiles(object{}, port)
 			p.build = append(p.build, w)
 		default:
 			body := s.differences(want)
-			if !have.hasProfile(port.profile) {
-				body["profiles"] = s.profiles(have, port)
+			after := object{profiles: s.profiles(have, port)}
+			if !have.hasProfile(port.profile) || have.hasProfile(port.http) != after.hasProfile(port.http) {
+				body["profiles"] = after.profiles
 			}
 			if len(body) > 0 {
 				p.build = append(p.build, s.patch(want.ref, body, needs))
@@ -102,13 +103,17 @@ func (s situation) freeName(port wantedPort, kept map[ref]bool) ref {
 	return r
 }
 
-// profiles exchanges the TCP or UDP profile, and keeps those that others have attached, which may protect the Service.
+// profiles exchanges the cluster's profiles, and keeps those that others have attached, which may protect the Service.
+// A virtual server can have only one HTTP profile: one of others counts requests as well.
 func (s situation) profiles(have object, port wantedPort) []profile {
 	others := slices.DeleteFunc(slices.Clone(have.profiles), func(p profile) bool {
 		return slices.Contains([]string{"/Common/tcp", "/Common/udp", "/Common/fastL4"}, p.FullPath) ||
 			strings.HasPrefix(p.FullPath, s.owner.fullPath(s.owner.prefix))
 	})
-	return append(others, profile{port.profile, "all"})
+	if port.isHTTP && !slices.ContainsFunc(others, profile.isHTTP) {
+		others = append(others, profile{FullPath: port.http, Context: "all"})
+	}
+	return append(others, profile{FullPath: port.profile, Context: "all"})
 }
 
 // exists reports whether all wanted virtual servers are there, at their address and with their pool.

@@ -25,6 +25,8 @@ type wantedPort struct {
 	profiles []part   // those that the virtual servers need
 	virtual  settings // without the source
 	profile  string   // full path of the virtual servers' TCP or UDP profile
+	http     string   // full path of the cluster's HTTP profile for the port, wanted or not
+	isHTTP   bool
 	listed   map[netip.AddrPort]Member
 	staying  []netip.AddrPort // the members that are not draining, in order
 	sticky   bool
@@ -107,6 +109,8 @@ func (o owner) wantPort(s Service, p Port) wantedPort {
 			"translateAddress": "enabled", "translatePort": "enabled", "enabled": "true", "sourceAddressTranslation": "automap", "persist": "",
 		},
 		profile: "/Common/" + protocol,
+		http:    o.fullPath(name + "_requests"),
+		isHTTP:  p.HTTP && p.Protocol == TCP,
 		listed:  map[netip.AddrPort]Member{},
 		sticky:  s.Affinity > 0,
 	}
@@ -126,6 +130,11 @@ func (o owner) wantPort(s Service, p Port) wantedPort {
 	if s.IdleTimeout > 0 {
 		w.profiles = append(w.profiles, part{ref{kind("profile/" + protocol), name + "_idle"}, settings{"idleTimeout": strconv.Itoa(seconds(s.IdleTimeout))}})
 		w.profile = o.fullPath(name + "_idle")
+	}
+	if w.isHTTP {
+		// It is a profile of the cluster's own, so that /Common/http on a virtual server is known to be from others.
+		// Not seen on a device: that it makes totRequests count, and that WebSockets pass it without a websocket profile.
+		w.profiles = append(w.profiles, part{ref{kindProfileHTTP, name + "_requests"}, settings{}})
 	}
 	for _, m := range p.Members {
 		// A new pod can have the address of one that is still listed as terminating.
