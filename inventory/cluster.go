@@ -28,6 +28,8 @@ type Cluster struct {
 	Artifacts   Artifacts    `json:"artifacts"`
 	// CertificateLifetime is how long new certificates on the hosts last, except those of the CAs.
 	CertificateLifetime Seconds `json:"certificate_lifetime_seconds"`
+	// ExposeMetrics makes drover's controller serve its metrics on all addresses of the masters, not only on loopback.
+	ExposeMetrics bool `json:"expose_metrics"`
 
 	Etcd              Etcd       `json:"etcd"`
 	Containerd        Containerd `json:"containerd"`

@@ -76,6 +76,7 @@ func decodeCluster(b *block, c *Cluster) {
 	b.cidr("pod_cidr", &c.PodCIDR)
 	b.cidr("service_cidr", &c.ServiceCIDR)
 	b.duration("certificate_lifetime", &c.CertificateLifetime, span{MinCertificateLifetime, MaxCertificateLifetime})
+	b.flag("expose_metrics", &c.ExposeMetrics)
 	b.each(map[string]diag.Range{}, func(inner *block, first bool) {
 		api := &c.API
 		if !first {

@@ -1,6 +1,9 @@
 package manifests
 
-import "time"
+import (
+	"strconv"
+	"time"
+)
 
 // The names, paths and port of drover's own controller, which runs on the masters.
 const (
@@ -8,7 +11,7 @@ const (
 	ControllerUnit       = ControllerName + ".service"
 	ControllerUser       = "drover:controller"
 	ControllerKubeconfig = "/etc/kubernetes/drover-controller.conf"
-	ControllerPort       = 10271 // health and metrics, plain HTTP on 127.0.0.1
+	ControllerPort       = 10271 // health and metrics, plain HTTP on 127.0.0.1 unless Controller.ExposeMetrics
 
 	// ControllerProgram is its binary, which is drover's own.
 	ControllerProgram = "/opt/drover/" + ControllerName + "/current/" + ControllerName
@@ -33,6 +36,7 @@ type Controller struct {
 	SnapshotDirectory   string
 	SnapshotCommand     []string
 	CertificateLifetime time.Duration // 0 means the controller's default, a year
+	ExposeMetrics       bool          // it listens on all addresses
 }
 
 // Files returns the systemd unit.
@@ -46,6 +50,9 @@ func (c Controller) Files() ([]File, error) {
 	}
 	if c.CertificateLifetime != 0 {
 		flags = append(flags, "--certificate-lifetime="+c.CertificateLifetime.String())
+	}
+	if c.ExposeMetrics {
+		flags = append(flags, "--listen=:"+strconv.Itoa(ControllerPort))
 	}
 	return collect(func() (File, error) {
 		text, err := render(ControllerUnit, unit{Args: flags})

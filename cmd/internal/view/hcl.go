@@ -61,6 +61,7 @@ func (w writer) cluster(c *inventory.Cluster) {
 	b.set("pod_cidr", c.PodCIDR.String())
 	b.set("service_cidr", c.ServiceCIDR.String())
 	b.set("certificate_lifetime", duration(c.CertificateLifetime))
+	b.set("expose_metrics", c.ExposeMetrics)
 	api := b.block("api")
 	api.set("endpoint", c.API.Endpoint)
 	api.set("port", c.API.Port)
