@@ -38,6 +38,7 @@
 //	a node that is added, reset or moved serves clients    TestNodeServesWhenDone
 //	BIG-IPs serve Services of type LoadBalancer            TestServicesOnBigIPs, TestServicesOnAPair
 //	clients of those Services lose no request              TestServicesLoseNoRequest
+//	a Deployment scales by a BIG-IP's count of requests    TestAutoscaleExample
 //	a removed dead node cannot rejoin by itself            TestNodesComeAndGo
 //	Puppet can run drover and supply its inventory         TestPuppet
 //	the tests' own checks fail on a broken cluster         TestChecksCanFail

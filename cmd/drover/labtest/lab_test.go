@@ -79,6 +79,7 @@ type shape struct {
 	// Snapshots are the attributes of the etcd block that are about snapshots.
 	Snapshots           string
 	CertificateLifetime string // drover's default when empty
+	ExposeMetrics       bool
 	// Services are the services blocks of routers, by their names.
 	Services map[string]string
 }
@@ -142,6 +143,7 @@ cluster "{{.shape.Cluster}}" {
   service_cidr = "{{or .shape.ServiceCIDR "` + serviceCIDR + `"}}"
   {{with .shape.Kubernetes}}kubernetes = "{{.}}"{{end}}
   {{with .shape.CertificateLifetime}}certificate_lifetime = "{{.}}"{{end}}
+  {{if .shape.ExposeMetrics}}expose_metrics = true{{end}}
 }
 {{with .shape.Waived}}preflight {
 {{range .}}  waive "{{.}}" {

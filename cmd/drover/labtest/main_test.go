@@ -35,6 +35,8 @@ var (
 	puppetLab   = named("dt-puppet", "10.94.18")
 	truthLab    = named("dt-truth", "10.94.31")
 	servicesLab = named("dt-services", "10.94.32")
+
+	autoscaleLab = named("dt-autoscale", "10.94.38")
 )
 
 var suite = labkit.Suite{
@@ -55,6 +57,7 @@ var suite = labkit.Suite{
 		puppetLab.Lab,
 		truthLab.Lab,
 		servicesLab.Lab,
+		autoscaleLab.Lab,
 	},
 }
 
