@@ -22,7 +22,11 @@ import (
 func compile(t *testing.T, args ...string) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "program")
-	if r := labkit.Run(t, "", "env", append([]string{"CGO_ENABLED=0", "go", "build", "-trimpath", "-o", program}, args...)...); r.Code != 0 {
+	here, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := labkit.Run(t, "", "env", append([]string{"CGO_ENABLED=0", "go", "-C", here, "build", "-trimpath", "-o", program}, args...)...); r.Code != 0 {
 		t.Fatal(r)
 	}
 	return program
