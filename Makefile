@@ -68,9 +68,9 @@ race-test:
 fleet-test:
 	$(PLAIN) DROVER=$(CURDIR)/bin/drover $(TESTSUM) --format pkgname $(RESULTS) -- -timeout 30m $(FLEETS) $(COUNTS)
 
-lab-test: build ## the lab suites alone
+lab-test: build ## the lab suites alone; RUN=… picks tests, whatever their turn
 	@echo "seed $(SEED)"; mkdir -p bin/test
-	$(LAB_ENV) $(TESTSUM) --format standard-verbose $(RESULTS) -- -count=1 -p 1 -timeout 70m $(SUITES)
+	$(LAB_ENV) $(TESTSUM) --format standard-verbose $(RESULTS) -- -count=1 -p 1 -timeout 70m -run '$(RUN)' $(SUITES)
 
 soak: build ## full counts, in parts of at most an hour: PART=… runs one, else they are listed
 	@$(LAB_ENV) .ci/soak $(PART)

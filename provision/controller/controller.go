@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
-	"strings"
 	"sync"
 	"time"
 
@@ -15,7 +13,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/kubernetes/scheme"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -87,12 +84,13 @@ func Run(ctx context.Context, o Options) error {
 	lead := leader{loops: []loop.Loop{kubeletserving.New(env), snapshots.New(env, o.Snapshots), loadbalancer.New(env)}, health: health}
 	address, stop := health.serve(ctx, o.Listen, metrics, o.Log)
 	defer stop()
+	self := newIdentity(o.Host, address, time.Now())
 	election := leaderelection.LeaderElectionConfig{
 		Name: manifests.ControllerName, ReleaseOnCancel: true,
 		LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: retryPeriod,
-		Lock: observedLock{health: health, Interface: &resourcelock.LeaseLock{
+		Lock: observedLock{health: health, self: self, Interface: &resourcelock.LeaseLock{
 			LeaseMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: manifests.ControllerName}, Client: api.CoordinationV1(),
-			LockConfig: resourcelock.ResourceLockConfig{Identity: identity(o.Host, address)},
+			LockConfig: resourcelock.ResourceLockConfig{Identity: self.String()},
 		}},
 		Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: lead.run, OnStoppedLeading: func() {}},
 	}
@@ -121,17 +119,6 @@ func Run(ctx context.Context, o Options) error {
 	case <-time.After(releaseLimit):
 	}
 	return nil
-}
-
-// identity returns the name by which this process holds the Lease. address is where it listens, or "". Only one
-// process of a running kernel can listen there, so a leader that was killed and started again may take the name of
-// its former self. It then goes on at once, where another would have to wait until the Lease has expired.
-func identity(host, address string) string {
-	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil || address == "" {
-		return host + "_" + string(uuid.NewUUID())
-	}
-	return host + "_" + strings.TrimSpace(string(boot)) + "_" + address
 }
 
 // connect returns a client that has not connected yet.

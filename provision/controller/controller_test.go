@@ -17,7 +17,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -25,6 +24,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	certsv1 "k8s.io/api/certificates/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
@@ -145,7 +145,17 @@ func (c cluster) record(addresses map[string]string) {
 
 func TestController(t *testing.T) {
 	c := newCluster(t)
-	stop := c.start("m1", "127.0.0.1:0")
+	// A leader that was killed has left a Lease that would last longer than the test.
+	free := httptest.NewServer(nil)
+	free.Close()
+	address := free.Listener.Addr().String()
+	must(c.admin.CoordinationV1().Leases("kube-system").Create(t.Context(), &coordinationv1.Lease{
+		ObjectMeta: metav1.ObjectMeta{Name: manifests.ControllerName},
+		Spec: coordinationv1.LeaseSpec{
+			HolderIdentity: new(newIdentity("m1", address, time.Now().Add(-time.Hour)).String()), LeaseDurationSeconds: new(int32(3600)),
+		},
+	}, metav1.CreateOptions{}))
+	stop := c.start("m1", address)
 	c.ask("early", "n1", "10.0.0.21")
 	c.expect("early", "LeftPending")
 	c.record(map[string]string{"m1": "10.0.0.11", "n1": "10.0.0.21", "n2": "10.0.0.22"})
@@ -176,19 +186,28 @@ func TestController(t *testing.T) {
 	}
 }
 
-// Two controllers that run at the same time never have one name, or both would lead.
-func TestIdentityOutlastsARestart(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("the controller runs on Linux")
-	}
+func TestOnlyAnEarlierProcessInTheSamePlaceIsSucceeded(t *testing.T) {
 	const address = "127.0.0.1:10271"
-	before := identity("m1", address)
-	if after := identity("m1", address); after != before {
-		t.Errorf("it was %s, and is %s after a restart", before, after)
+	now := time.Now()
+	earlier := now.Add(-time.Hour)
+	self := newIdentity("m1", address, now)
+	for name, c := range map[string]struct {
+		holder   identity
+		succeeds bool
+	}{
+		"an earlier process": {newIdentity("m1", address, earlier), runtime.GOOS == "linux"},
+		"itself":             {self, false},
+		"a crash loop":       {newIdentity("m1", address, now.Add(-5*time.Second)), false},
+		"another master":     {newIdentity("m2", address, earlier), false},
+		"another port":       {newIdentity("m1", "127.0.0.1:10272", earlier), false},
+		"no port":            {newIdentity("m1", "", earlier), false},
+	} {
+		if self.succeeds(c.holder.String()) != c.succeeds {
+			t.Errorf("%s (%s): want %t", name, c.holder, c.succeeds)
+		}
 	}
-	all := []string{before, identity("m2", address), identity("m1", "127.0.0.1:10272"), identity("m1", ""), identity("m1", "")}
-	if slices.Sort(all); len(slices.Compact(all)) != 5 {
-		t.Errorf("two have the same name: %q", all)
+	if newIdentity("m1", "", now).succeeds(newIdentity("m1", "", earlier).String()) {
+		t.Error("two processes without a port may both run")
 	}
 }
 

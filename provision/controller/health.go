@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/net/netutil"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 )
@@ -63,6 +64,12 @@ func (h *health) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprintln(w, "ok")
 }
 
+// The limits of the port, which may be open to all hosts and pods. They keep the controller within its memory.
+const (
+	maxScrapes     = 3 // at the same time; others get a 503
+	maxConnections = 128
+)
+
 // serve serves /healthz and /metrics until stop is called, and returns where. If the port is taken, it logs that
 // and returns no address: the loops matter more.
 func (h *health) serve(ctx context.Context, address string, metrics prometheus.Gatherer, log *slog.Logger) (at string, stop func()) {
@@ -74,10 +81,10 @@ func (h *health) serve(ctx context.Context, address string, metrics prometheus.G
 	log.Info("serving health and metrics", "address", listener.Addr().String())
 	mux := http.NewServeMux()
 	mux.Handle("GET /healthz", h)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{DisableCompression: true}))
-	server := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second}
+	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{DisableCompression: true, MaxRequestsInFlight: maxScrapes}))
+	server := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
 	go func() {
-		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		if err := server.Serve(netutil.LimitListener(listener, maxConnections)); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("health and metrics are no longer served: restart the controller", "err", err)
 		}
 	}()
@@ -89,18 +96,22 @@ func (h *health) serve(ctx context.Context, address string, metrics prometheus.G
 type observedLock struct {
 	resourcelock.Interface
 	health *health
+	self   identity
 }
 
 // requestLimit leaves the leader time for a second attempt before it has to step down.
 const requestLimit = renewDeadline / 2
 
-// Get reads the Lease.
+// Get reads the Lease. One that an earlier process in this place has left behind counts as released.
 func (l observedLock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestLimit)
 	defer cancel()
 	record, raw, err := l.Interface.Get(ctx)
 	if !apierrors.IsNotFound(err) { // Create follows
 		l.health.note(err)
+	}
+	if err == nil && l.self.succeeds(record.HolderIdentity) {
+		record.HolderIdentity = ""
 	}
 	return record, raw, err
 }

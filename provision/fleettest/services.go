@@ -86,6 +86,13 @@ func (s *Services) DamageSettings() {
 	s.settings()[lbconfig.SecretKey] = base64.StdEncoding.EncodeToString([]byte("{"))
 }
 
+// DeleteSettings deletes the Secret with the controller's settings.
+func (s *Services) DeleteSettings() {
+	s.fleet.api.mu.Lock()
+	defer s.fleet.api.mu.Unlock()
+	delete(s.fleet.api.objects[kind{"", "v1", "Secret", "secrets", true}], "kube-system/"+lbconfig.SecretName)
+}
+
 // Serve puts a Service of the namespace web into the API and on the BIG-IP, and saves that. members are addresses of
 // pods, with a "-" before those that drain. It needs a cluster that `drover apply` has made.
 func (s *Services) Serve(name, address string, created time.Time, members ...string) {

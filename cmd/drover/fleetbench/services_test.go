@@ -33,6 +33,9 @@ func TestMembersAreDrainedFirst(t *testing.T) {
 			t.Fatalf("%s has evicted a pod that still gets connections", verb)
 		}
 	}
+	f.BigIPs[0].SetServices(nil) // the controller goes on without the block
+	says(t, said(t, f, 1, "node", "drain", "kube-node-1", "--auto-approve", "--timeout=500ms"), "the BIG-IPs to send no new connections")
+	f.BigIPs[0].SetServices(f5)
 	f5.Serve("both", "192.0.2.10", time.Now(), "-"+here, elsewhere)
 	said(t, f, 0, "node", "drain", "kube-node-1", "--auto-approve")
 	says(t, said(t, f, 0, "node", "drain", "kube-node-1"), "nothing to do")
@@ -40,6 +43,8 @@ func TestMembersAreDrainedFirst(t *testing.T) {
 	// A member that no eviction ends, as after a run that was killed while it waited for a pod of a DaemonSet.
 	f5.Serve("host", "192.0.2.12", time.Now(), f.Host("kube-node-1").Address, elsewhere)
 	says(t, said(t, f, 1, "node", "drain", "kube-node-1", "--auto-approve", "--timeout=500ms"), "not seen to be drained")
+	f5.DeleteSettings()
+	says(t, said(t, f, 1, "node", "drain", "kube-node-1", "--auto-approve", "--timeout=500ms"), "nothing updates the pools of 3 Services")
 	said(t, f, 0, "node", "drain", "kube-node-1", "--auto-approve", "--skip-bigip-wait")
 	f.PowerOff("kube-node-1")
 	said(t, f, 0, "node", "drain", "kube-node-1", "--auto-approve", "--timeout=500ms")
@@ -85,6 +90,8 @@ func TestServicesFromTheOperatorsSide(t *testing.T) {
 	})
 	t.Run("a reset that was killed before it saved", func(t *testing.T) {
 		f5.Remove("old", "new")
+		f5.FailWrite(1, false) // the save
+		says(t, said(t, f, 1, "reset", "--confirm=fleet", "--with-workloads"), "cannot save")
 		said(t, f, 0, "reset", "--confirm=fleet", "--with-workloads")
 		if f5.Reboot(); len(f5.Config().Virtuals) > 0 {
 			t.Errorf("a reboot brings back %v", f5.Config().Virtuals)

@@ -142,21 +142,21 @@ func (c *cluster) drainedFirst(t *testing.T) {
 	c.drive(t, "node", "uncordon", node)
 }
 
-// leader returns the holder of the controller's Lease, and its master.
-func (c *cluster) leader(t *testing.T) (holder, master string) {
-	holder = c.kubectl(t, "-n", "kube-system", "get", "lease", "drover-controller", "-o", "jsonpath={.spec.holderIdentity}")
-	master, _, _ = strings.Cut(holder, "_")
-	return holder, master
+// leader returns the master whose controller holds the Lease.
+func (c *cluster) leader(t *testing.T) string {
+	holder := c.kubectl(t, "-n", "kube-system", "get", "lease", "drover-controller", "-o", "jsonpath={.spec.holderIdentity}")
+	master, _, _ := strings.Cut(holder, "_")
+	return master
 }
 
 // leaderKilled kills the leader as a rollout begins. It is started again, and leads on.
 func (c *cluster) leaderKilled(t *testing.T) {
-	before, master := c.leader(t)
+	master := c.leader(t)
 	c.kubectl(t, "rollout", "restart", "deployment/web")
 	c.ssh(t, master, "systemctl kill -s KILL drover-controller")
 	c.settled(t, "web")
-	if after, _ := c.leader(t); after != before {
-		t.Errorf("the Lease had to expire: it was %s's, and is %s's", before, after)
+	if after := c.leader(t); after != master {
+		t.Errorf("the Lease had to expire: it was %s's, and is %s's", master, after)
 	}
 }
 
@@ -190,7 +190,7 @@ func (c *cluster) apiAway(t *testing.T) {
 
 // leaderOff pulls the plug of the master that leads, and deploys without it.
 func (c *cluster) leaderOff(t *testing.T) {
-	_, master := c.leader(t)
+	master := c.leader(t)
 	c.Must(t, "power", "kill", master)
 	labkit.Await(t, time.Minute, "the other masters to answer", func() error {
 		if r := c.drover(t, "kubeconfig", "-"); r.Code != 0 {

@@ -17,11 +17,14 @@ var turns = [][]string{
 	{"TestMastersGrowAndAreReplaced", "TestOneOddThing", "TestDisturbedApplyGoesOn", "TestPortsBetweenHosts"},
 }
 
-// inItsTurn skips a test of another turn than the seed's, unless it was asked for by -run or DROVER_SOAK.
+// takesTurns is false if tests were asked for, by -run or DROVER_SOAK: then all of them run, with all their steps.
+func takesTurns() bool { return !labkit.Soak() && flag.Lookup("test.run").Value.String() == "" }
+
+// inItsTurn skips a test of another turn than the seed's.
 func inItsTurn(t testing.TB) {
 	t.Helper()
 	turn := slices.IndexFunc(turns, func(names []string) bool { return slices.Contains(names, t.Name()) })
-	if turn < 0 || labkit.Soak() || flag.Lookup("test.run").Value.String() != "" {
+	if turn < 0 || !takesTurns() {
 		return
 	}
 	if seed, all := labkit.Seed(t), int64(len(turns)); seed%all != int64(turn) {
@@ -29,11 +32,11 @@ func inItsTurn(t testing.TB) {
 	}
 }
 
-// stepInTurn skips a step of such a test, except in the nth of every so many runs of the test, and with DROVER_SOAK.
+// stepInTurn skips a step of such a test, except in the nth of every so many runs of the test.
 func stepInTurn(t testing.TB, nth, of int) {
 	t.Helper()
 	seed, all := labkit.Seed(t), int64(len(turns))
-	if now := seed / all % int64(of); !labkit.Soak() && now != int64(nth) {
+	if now := seed / all % int64(of); takesTurns() && now != int64(nth) {
 		t.Skipf("another step's turn: it is this one's with SEED=%d", seed+(int64(nth)-now)*all)
 	}
 }

@@ -240,7 +240,7 @@ func slimNode(n *corev1.Node) *node {
 	state := kube.NodeStateOf(n)
 	out.drained = state.MembersDrained
 	// A removal sets the label long before it evicts. Until then the node may have the only pods of a Service.
-	if _, excluded := n.Labels[corev1.LabelNodeExcludeBalancers]; excluded && (!state.CordonedToRemove || !state.ExcludedToRemove) {
+	if _, excluded := n.Labels[corev1.LabelNodeExcludeBalancers]; excluded && (!state.Cordoned || !state.ExcludedToRemove) {
 		return out
 	}
 	for _, a := range n.Status.Addresses {

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/internal/ltm"
 )
 
@@ -18,11 +19,11 @@ func (s *session) drainedNodes() map[string]*node {
 	return drained
 }
 
-// drainNodes changes want so that the members on drained nodes drain. It only does so in pools where the device has
-// found a member elsewhere up: a pod that is ready may still be out of the device's reach.
-func (b backends) drainNodes(want *ltm.Service, has ltm.State) {
+// drainNodes returns want with the members on drained nodes draining. It only changes pools in which the device has
+// found enough members elsewhere up: a pod that is ready may still be out of the device's reach.
+func (b backends) drainNodes(want ltm.Service, has ltm.State) ltm.Service {
 	if len(b.drained) == 0 {
-		return
+		return want
 	}
 	leaves := map[netip.Addr]bool{}
 	for _, n := range b.drained {
@@ -35,15 +36,29 @@ func (b backends) drainNodes(want *ltm.Service, has ltm.State) {
 			}
 		}
 	}
-	for _, p := range want.Ports {
-		takesOver := func(m ltm.MemberState) bool {
-			return m.Serves() && !leaves[m.Addr.Addr()] && slices.Contains(p.Members, ltm.Member{Addr: m.Addr})
+	want.Ports = slices.Clone(want.Ports)
+	for i, p := range want.Ports {
+		var leaving, staying int
+		for _, m := range membersOf(has, p.Protocol, p.Port) {
+			switch {
+			case leaves[m.Addr.Addr()] && !m.Down && !m.Foreign:
+				leaving++
+			case m.Serves() && slices.Contains(p.Members, ltm.Member{Addr: m.Addr}):
+				staying++
+			}
 		}
-		if !slices.ContainsFunc(membersOf(has, p.Protocol, p.Port), takesOver) {
+		if !lbconfig.MayDrain(leaving, staying) {
 			continue
 		}
-		for i, m := range p.Members {
-			p.Members[i].Draining = m.Draining || leaves[m.Addr.Addr()]
+		want.Ports[i].Members = slices.Clone(p.Members)
+		for j, m := range p.Members {
+			want.Ports[i].Members[j].Draining = m.Draining || leaves[m.Addr.Addr()]
 		}
 	}
+	return want
+}
+
+// drains reports whether a member is listed as draining.
+func drains(want ltm.Service, member netip.AddrPort) bool {
+	return slices.ContainsFunc(want.Ports, func(p ltm.Port) bool { return slices.Contains(p.Members, ltm.Member{Addr: member, Draining: true}) })
 }

@@ -173,9 +173,9 @@ func empties(want ltm.Service, has ltm.State) bool {
 	})
 }
 
-// arrivals returns the pods that wait at their gates, and are up in all pools that they belong to. A pod on a
-// drained node is not to be in any.
-func (b backends) arrivals(s *corev1.Service, has ltm.State) map[types.UID]bool {
+// arrivals returns the pods that wait at their gates, and are up in all pools that they belong to. A pod that
+// want drains with its node is not waited for.
+func (b backends) arrivals(s *corev1.Service, want ltm.Service, has ltm.State) map[types.UID]bool {
 	up := map[types.UID]bool{}
 	for uid, p := range b.gated {
 		if p.closed {
@@ -188,8 +188,9 @@ func (b backends) arrivals(s *corev1.Service, has ltm.State) map[types.UID]bool 
 		}
 		members := membersOf(has, ltm.Protocol(p.Protocol), uint16(p.Port))
 		b.each(p, func(e endpoint, port uint16, _ bool) {
-			if up[e.uid] && b.drained[e.node] == nil && !slices.ContainsFunc(members, func(m ltm.MemberState) bool {
-				return m.Addr == netip.AddrPortFrom(e.address, port) && m.Up && !m.Draining
+			addr := netip.AddrPortFrom(e.address, port)
+			if up[e.uid] && !drains(want, addr) && !slices.ContainsFunc(members, func(m ltm.MemberState) bool {
+				return m.Addr == addr && m.Up && !m.Draining
 			}) {
 				delete(up, e.uid)
 			}

@@ -198,7 +198,7 @@ func (w *world) serveWatch(ctx context.Context, out http.Flusher, encoder *restw
 	end := metav1.ObjectMeta{ResourceVersion: "1", Annotations: map[string]string{metav1.InitialEventsAnnotationKey: "true"}}
 	send(watch.Event{Type: watch.Bookmark, Object: map[string]runtime.Object{
 		"secrets": &corev1.Secret{ObjectMeta: end}, "services": &corev1.Service{ObjectMeta: end},
-		"pods": &corev1.Pod{ObjectMeta: end}, "endpointslices": &discoveryv1.EndpointSlice{ObjectMeta: end},
+		"pods": &corev1.Pod{ObjectMeta: end}, "nodes": &corev1.Node{ObjectMeta: end}, "endpointslices": &discoveryv1.EndpointSlice{ObjectMeta: end},
 	}[resource.Resource]})
 	for {
 		out.Flush()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -86,7 +87,8 @@ func (d *device) serve(ctx context.Context, svc *corev1.Service) (notices []noti
 		}
 		want, general = translate(svc, from)
 	}
-	from.drainNodes(&want, has)
+	undrained := want
+	want = from.drainNodes(undrained, has)
 	d.s.report.state(about, "", general...)
 	if len(want.Ports) == 0 {
 		d.conclude(svc, outcome{unplaced: true})
@@ -118,11 +120,14 @@ func (d *device) serve(ctx context.Context, svc *corev1.Service) (notices []noti
 	if result.Again > 0 {
 		d.queue.AddAfter(key, result.Again)
 	}
+	if !reflect.DeepEqual(from.drainNodes(undrained, result.State).Ports, want.Ports) { // a member elsewhere has come or gone
+		d.queue.AddAfter(key, d.s.timing.retry/20)
+	}
 	d.announce(ctx, about, result.Changes)
 	if d.unreachable(err) { // the result is only what was last known
 		return notices, err
 	}
-	o := outcome{unplaced: !result.Address.IsValid(), arrived: from.arrivals(svc, result.State)}
+	o := outcome{unplaced: !result.Address.IsValid(), arrived: from.arrivals(svc, want, result.State)}
 	if result.Exists {
 		o.address = want.Address
 	}

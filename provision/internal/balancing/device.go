@@ -152,7 +152,8 @@ func Removed(d lbconfig.Device, uid string, needs []plan.ID) Removal {
 			defer cancel()
 			return with(ctx, w.Cluster.Masters, d, uid, func(b *ltm.Balancer) error {
 				err := b.RemoveAll(ctx)
-				if errors.Is(err, ltm.ErrNotSaved) { // all is deleted, and the user may never be allowed to save
+				// All is deleted, and the user may never be allowed to save. A device that was only busy gets another run.
+				if errors.Is(err, ltm.ErrNotSaved) && !errors.Is(err, icontrol.ErrUnavailable) {
 					w.AddNote(fmt.Sprintf("%s: %v", d.Name, err))
 					return nil
 				}

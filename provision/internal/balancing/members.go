@@ -19,6 +19,14 @@ type Members struct {
 	settings lbconfig.Config
 	node     string
 	nodeOf   map[netip.Addr]string // for the addresses of all nodes with kube.NodeState.MembersDrained, and of their pods
+	// unattended is how many Services are on BIG-IPs although the controller has no settings.
+	unattended int
+}
+
+// HasSettings reports whether the controller has settings for Services, as it may have without a services block.
+func HasSettings(ctx context.Context, api *kube.Client) (bool, error) {
+	secret, err := api.Get(ctx, secretRef())
+	return secret != nil, err
 }
 
 // MembersOn asks the API which members are on a node for which kube.Client.DrainMembers was called. The BIG-IPs to
@@ -26,6 +34,11 @@ type Members struct {
 func MembersOn(ctx context.Context, api *kube.Client, node string) (m Members, err error) {
 	m = Members{node: node, nodeOf: map[netip.Addr]string{}}
 	if m.settings, err = liveSettings(ctx, api); err != nil {
+		return m, err
+	}
+	if len(m.settings.Devices) == 0 {
+		served, err := listServices(ctx, api, lbconfig.Config{})
+		m.unattended = len(served)
 		return m, err
 	}
 	nodes, err := api.NodeStates(ctx)
@@ -51,8 +64,12 @@ func MembersOn(ctx context.Context, api *kube.Client, node string) (m Members, e
 }
 
 // Drained reads all BIG-IPs. It returns an error if one cannot be read, or sends new connections to the node although
-// the pool has a member elsewhere that could take them.
+// the pool has enough members elsewhere to take them.
 func (m Members) Drained(ctx context.Context, masters cluster.Masters) error {
+	if m.unattended > 0 {
+		return fmt.Errorf("nothing updates the pools of %s, because the Secret %s is missing; fix: `drover apply` writes it",
+			listing.Count(m.unattended, "Service"), lbconfig.SecretName)
+	}
 	held, errs := ReadAll(ctx, masters, m.settings.Devices, m.settings.ClusterID)
 	for i, d := range m.settings.Devices {
 		if left := m.serving(held[i].Services); errs[i] == nil && len(left) > 0 {
@@ -65,14 +82,22 @@ func (m Members) Drained(ctx context.Context, masters cluster.Masters) error {
 
 // serving names the Services with a member on the node that is yet to be drained.
 func (m Members) serving(services []ltm.State) (names []string) {
-	here := func(s ltm.MemberState) bool {
-		return m.nodeOf[s.Addr.Addr()] == m.node && !s.Draining && !s.Down && !s.Foreign
+	waits := func(p ltm.PortState) bool {
+		var leaving, staying int
+		open := false
+		for _, s := range p.Members {
+			switch node := m.nodeOf[s.Addr.Addr()]; {
+			case node != "" && !s.Down && !s.Foreign:
+				leaving++
+				open = open || node == m.node && !s.Draining
+			case s.Serves():
+				staying++
+			}
+		}
+		return open && lbconfig.MayDrain(leaving, staying)
 	}
-	elsewhere := func(s ltm.MemberState) bool { return m.nodeOf[s.Addr.Addr()] == "" && s.Serves() }
 	for _, s := range services {
-		if slices.ContainsFunc(s.Ports, func(p ltm.PortState) bool {
-			return slices.ContainsFunc(p.Members, here) && slices.ContainsFunc(p.Members, elsewhere)
-		}) {
+		if slices.ContainsFunc(s.Ports, waits) {
 			names = append(names, s.Namespace+"/"+s.Name)
 		}
 	}

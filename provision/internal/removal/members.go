@@ -57,10 +57,16 @@ func (d Drain) membersState(ctx context.Context, access *cluster.Client, node ku
 }
 
 // drainMembers has the controller drain the members on a cordoned node, and waits until each BIG-IP shows that.
+// It does nothing in a cluster without Services on BIG-IPs.
 func (d Drain) drainMembers(ctx context.Context, w resource.Env, node string) error {
 	api, err := w.Cluster.API(ctx)
 	if err != nil {
 		return err
+	}
+	if !d.Balanced { // the controller goes on after the last services block was removed
+		if goesOn, err := balancing.HasSettings(ctx, api); !goesOn {
+			return err
+		}
 	}
 	if err := api.DrainMembers(ctx, node); err != nil {
 		return err

@@ -232,10 +232,8 @@ func requireDrained(ctx context.Context, access *cluster.Client, node string) er
 
 // perform drains a node and, with d.Settle, waits for the replacement pods. life checks whether the node is alive.
 func (d Drain) perform(ctx context.Context, w resource.Env, node string, life func(context.Context) (liveness, error)) error {
-	if d.Balanced {
-		if err := d.drainMembers(ctx, w, node); err != nil {
-			return err
-		}
+	if err := d.drainMembers(ctx, w, node); err != nil {
+		return err
 	}
 	api, err := w.Cluster.API(ctx)
 	if err != nil {
