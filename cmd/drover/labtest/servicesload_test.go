@@ -115,7 +115,7 @@ func (c *cluster) spread(t *testing.T) string {
 	return ""
 }
 
-// drainedFirst: a node's member drains before its pod is evicted, which a budget forbids at first.
+// drainedFirst: no pod is evicted until each BIG-IP drains its member, which one cannot at first.
 func (c *cluster) drainedFirst(t *testing.T) {
 	const node = "kube-node-2"
 	member := c.spread(t) + ":8080"
@@ -131,12 +131,12 @@ func (c *cluster) drainedFirst(t *testing.T) {
 			return nil
 		})
 	}
-	c.kubectl(t, "create", "poddisruptionbudget", "web", "--selector=app=web", "--min-available=2")
-	c.tells(t, "node drain "+node+" --auto-approve --timeout=10s", 1, "budget")
+	c.Must(t, "bigip", "f5-a", "api", "away")
+	c.tells(t, "node drain "+node+" --auto-approve --timeout=10s", 1, "--skip-bigip-wait")
+	c.Must(t, "bigip", "f5-a", "api", "running")
 	is("draining")
 	c.drive(t, "node", "uncordon", node)
 	is("up")
-	c.kubectl(t, "delete", "poddisruptionbudget", "web")
 	c.drive(t, "node", "drain", node, "--auto-approve")
 	c.settled(t, "web")
 	c.drive(t, "node", "uncordon", node)

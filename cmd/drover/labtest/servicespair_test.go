@@ -103,7 +103,7 @@ func (c *cluster) explainFailure(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	t.Logf("%s\n%s", c.tryKubectl(t, "", "get", "events,services,pods", "-o", "wide"), c.drover(t, "bigip", "services"))
+	t.Logf("%s\n%s\n%s", c.tryKubectl(t, "", "get", "services,pods", "-o", "wide"), c.tryKubectl(t, "", "events", "--for=service/web"), c.drover(t, "bigip", "services"))
 	for _, master := range c.masters() {
 		journal, err := c.try(ctx, master, "journalctl -u drover-controller -n 60 -o cat")
 		t.Log(master, journal, err)
