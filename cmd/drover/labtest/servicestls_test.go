@@ -59,6 +59,7 @@ func (c *cluster) tlsPassesThrough(t *testing.T) {
 	if r := c.RunIn(t, string(program), "ssh", "kube-node-1", "sudo install /dev/stdin /opt/echo"); r.Code != 0 {
 		t.Fatal(r)
 	}
+	c.kubectl(t, "label", "namespace", "default", "pod-security.kubernetes.io/enforce=privileged") // for the hostPath
 	known := httptest.NewTLSServer(nil) // it has the pods' certificate
 	known.Close()
 	trust := &tls.Config{RootCAs: known.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs, ServerName: "example.com"}
