@@ -55,18 +55,19 @@ RESULTS  = --jsonfile bin/test/$@.json
 
 # Simulated fleets wait for most of their time, and drover is a process of its own there: the
 # race detector would only watch the simulation. So they run beside the rest, without it. So does
-# what only counts, in full; with the race detector it runs as well, on fewer sets.
+# what only counts, in full; with the race detector it runs as well, on fewer sets, and without the
+# real scheduler. lint has run go vet.
 FLEETS := ./cmd/drover/fleetbench
 COUNTS := ./provision/internal/placement
 
-unit-test: # all but the lab suites
+unit-test: build # all but the lab suites
 	@$(MAKE) --no-print-directory -j2 race-test fleet-test
 
 race-test:
-	GOFLAGS='$(GOFLAGS) -trimpath' DROVER=$(CURDIR)/bin/drover $(TESTSUM) --format pkgname $(RESULTS) -- -race -timeout 30m $$($(GO) list ./... | grep -v -e /labtest$$ -e $(FLEETS:.%=%)$$)
+	GOFLAGS='$(GOFLAGS) -trimpath' DROVER=$(CURDIR)/bin/drover $(TESTSUM) --format pkgname $(RESULTS) -- -race -vet=off -skip '^TestRealScheduler$$' -timeout 30m $$($(GO) list ./... | grep -v -e /labtest$$ -e $(FLEETS:.%=%)$$)
 
 fleet-test:
-	$(PLAIN) DROVER=$(CURDIR)/bin/drover $(TESTSUM) --format pkgname $(RESULTS) -- -timeout 30m $(FLEETS) $(COUNTS)
+	$(PLAIN) DROVER=$(CURDIR)/bin/drover $(TESTSUM) --format pkgname $(RESULTS) -- -vet=off -timeout 30m $(FLEETS) $(COUNTS)
 
 lab-test: build ## the lab suites alone; RUN=… picks tests, whatever their turn
 	@echo "seed $(SEED)"; mkdir -p bin/test
