@@ -60,7 +60,7 @@ func (c *cluster) tlsPassesThrough(t *testing.T) {
 		t.Fatal(r)
 	}
 	c.kubectl(t, "label", "namespace", "default", "pod-security.kubernetes.io/enforce=privileged") // for the hostPath
-	known := httptest.NewTLSServer(nil) // it has the pods' certificate
+	known := httptest.NewTLSServer(nil)                                                            // it has the pods' certificate
 	known.Close()
 	trust := &tls.Config{RootCAs: known.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs, ServerName: "example.com"}
 
