@@ -102,7 +102,10 @@ func nodeDrainCommand(a *app) *cobra.Command {
 		Long: `drain cordons the nodes and evicts their pods, one node at a time. It respects
 disruption budgets and grace periods, and leaves the pods of DaemonSets. After the
 timeout it reports what blocks each remaining pod. If BIG-IPs serve Services, the node's
-pool members there are drained first: see "drover help services".`,
+pool members there are drained first: see "drover help services".
+
+drain waits until the evicted pods are ready elsewhere, but does not check beforehand that
+there is room for them. A Service whose pods find none is down until you uncordon the node.`,
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, names []string) error {
 			cluster, err := a.load()
