@@ -25,7 +25,8 @@ func TestSnapshotsByTheTimer(t *testing.T) {
 	c := shared(t)
 	const kept = "/var/lib/drover/etcd-snapshots"
 	// File systems of their own: the timer leaves 15 % of a disk free, which the disk of this machine may not have.
-	c.ssh(t, loopsMaster, "set -e; for d in /srv/backup "+kept+"; do mkdir -p $d; mount -t tmpfs -o size=1g,mode=700 tmpfs $d; done; touch "+kept+"/etcd-20200101T000000.000Z.db")
+	// The controller is stopped first: with its former settings, it would take the snapshot that is due and deliver nothing.
+	c.ssh(t, loopsMaster, "set -e; systemctl stop drover-controller; for d in /srv/backup "+kept+"; do mkdir -p $d; mount -t tmpfs -o size=1g,mode=700 tmpfs $d; done; touch "+kept+"/etcd-20200101T000000.000Z.db")
 	was, s := c.shape, c.shape
 	s.Snapshots = `snapshot_directory = "/srv/backup"
 snapshot_command = ["sh", "-c", "cp \"$0\" \"$HOME/handed 100%.db\""]`
