@@ -40,7 +40,7 @@ var reserved = []struct {
 	what string
 	by   []string
 }{
-	{"golang.org/x/crypto/ssh", []string{"provision/internal/ssh", "provision/host/hosttest", "provision/fleettest", "cmd/drover-lab"}},
+	{"golang.org/x/crypto/ssh", []string{"provision/internal/ssh", "provision/internal/backup", "provision/host/hosttest", "provision/fleettest", "cmd/drover-lab"}},
 	{"github.com/pkg/sftp", []string{"provision/internal/ssh", "provision/host/hosttest", "cmd/drover-lab"}},
 	{module + "provision/internal/ssh", []string{"provision/internal/ssh", "provision/internal/fleet"}},
 	{"github.com/spf13/cobra", []string{"cmd/internal/cli", "cmd/drover-lab/internal/cli"}},
