@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/lock"
+	"github.com/droverctl/drover/provision/internal/observed"
 )
 
 // LockState is the state of the fleet lock, which keeps two drover runs from changing a cluster at once. A run
@@ -19,11 +21,15 @@ type LockState struct {
 	Unreachable map[string]error
 
 	unconnected map[string]error // the error of each host to which no SSH connection could be opened
+	recovery    observed.Recovery
 }
 
 // ReadLock connects to the masters and reads the lock. It changes nothing and needs no cluster.
 func (c *Client) ReadLock(ctx context.Context) LockState {
 	s := LockState{Cluster: c.cluster.Name, unconnected: c.fleet.ConnectAll(ctx, c.cluster.KubeMasters, nil, nil)}
+	var unread map[string]error
+	s.recovery, unread = c.source(c.cluster).ReadRecovery(ctx)
+	maps.Copy(s.unconnected, unread)
 	s.State, s.Unreachable = s.lockMasters(c).Show(ctx), maps.Clone(s.unconnected)
 	maps.Copy(s.Unreachable, s.Failed)
 	return s
@@ -47,14 +53,17 @@ func (c *Client) RequireMaster(s LockState) error {
 // Claimed reports whether any run has a valid claim, even if on too few masters to hold the lock.
 func (s LockState) Claimed() bool { return len(s.Runs) > 0 }
 
-func (s LockState) lockMasters(c *Client) lock.Fleet { return c.lockMasters(s.unconnected, nil) }
+func (s LockState) lockMasters(c *Client) lock.Fleet {
+	return c.lockMasters(s.recovery, s.unconnected, nil)
+}
 
 func (s LockState) lastHolder(*Client) lock.Observation { return s.Observation() }
 
 // lockMasters returns a lock client for the inventory's masters that are connected and have no error in leftOut.
-// For each other master it records the reason, from leftOut or else from causes.
-func (c *Client) lockMasters(leftOut, causes map[string]error) (f lock.Fleet) {
-	for _, m := range c.cluster.KubeMasters {
+// For each other master it records the reason, from leftOut or else from causes. Masters that a recovery of etcd has
+// lost do not count.
+func (c *Client) lockMasters(r observed.Recovery, leftOut, causes map[string]error) (f lock.Fleet) {
+	for _, m := range r.Without(c.cluster).KubeMasters {
 		f.Declared = append(f.Declared, m.Name)
 		if c.fleet.Connected(m.Name) && leftOut[m.Name] == nil {
 			f.Masters = append(f.Masters, c.fleet.Claims(m.Name))
@@ -77,8 +86,9 @@ func (c *Client) Contended(ctx context.Context, p *Plan) bool {
 // lockMasters returns the masters that store the lock, taking into account the cluster's actual masters as
 // well as those in the inventory.
 func (p *Plan) lockMasters(c *Client) lock.Fleet {
-	f := c.lockMasters(p.Unreachable, p.found.State.Unreachable)
-	f.Actual = p.found.State.Masters
+	recovery := p.found.State.Etcd.Recovery
+	f := c.lockMasters(recovery, p.Unreachable, p.found.State.Unreachable)
+	f.Actual = slices.DeleteFunc(slices.Clone(p.found.State.Masters), recovery.LeavesOut)
 	// A master counts toward the lock's quorum until it is removed, so add those being removed that the inventory
 	// no longer lists (!Named) and that drover is connected to (Reached).
 	for _, n := range p.proposal.Leaving {
@@ -108,5 +118,9 @@ func (p *Plan) claims() lock.Observation {
 			texts = append(texts, p.found.State.Probes[n.Name].Texts)
 		}
 	}
-	return lock.Observe(texts...)
+	seen := lock.Observe(texts...)
+	if epoch := p.found.State.Etcd.Recovery.Epoch; epoch > seen.Epoch { // hosts would reject the epoch that follows
+		return lock.Observation{Epoch: epoch}
+	}
+	return seen
 }

@@ -165,7 +165,11 @@ func (c *Client) Checks(p *Plan) []readiness.PlanCheck {
 	if p.found.Scope.AnyState { // a reset must work in any state, so capacity and preflight are not checked
 		return checks
 	}
-	return append(checks, readiness.PlanChecks(c.source(p.found.Cluster), p.found, p.proposal.Wanted)...)
+	all := readiness.PlanChecks(c.source(p.found.Cluster), p.found, p.proposal.Wanted)
+	if r := p.found.Scope.Recover; r != nil { // only a machine that a backup is restored on has to be checked
+		all = slices.DeleteFunc(all, func(k readiness.PlanCheck) bool { return r.Keys == nil || k.Name != "preflight" })
+	}
+	return append(checks, all...)
 }
 
 // Bootstraps reports whether the plan creates a cluster on empty hosts.

@@ -120,15 +120,19 @@ func (w *rendering) isAsAssumed() bool {
 	if none, _ := w.withoutController(); len(none) > 0 { // the first rendering has a controller on each master
 		return false
 	}
+	if w.State.Etcd.Recovery.Latest.Number > 0 { // the first rendering lacks its record
+		return false
+	}
 	return !w.Scope.Upgrades && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Empty() &&
 		!w.Scope.Partial(w.Cluster) && !w.Cluster.Capacity.Reserves() && !versions.Mixed(w.Cluster, w.State.Probes)
 }
 
 // inputs returns the inputs of package desired.
 func (w *rendering) inputs(away map[string]error) desired.Inputs {
+	recovery := w.State.Etcd.Recovery
 	in := desired.Inputs{
 		Cluster: w.Scope.Remaining(w.Cluster), Bundle: w.bundle, Kept: w.Kept,
-		Joins:       desired.Joins{Joining: w.Joining, StaleLearners: w.StaleLearners},
+		Joins:       desired.Joins{Joining: w.Joining, StaleLearners: w.StaleLearners, Recovery: recovery.Latest, Returned: recovery.Returned},
 		Now:         w.client.options.Now,
 		NewCluster:  func() bool { return w.State.Phase != identity.Existing },
 		Unreachable: func(name string) bool { return away[name] != nil }, Rendered: &w.rendered,

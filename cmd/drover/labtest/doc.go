@@ -28,6 +28,7 @@
 //	only one apply runs at a time                          TestLock
 //	the cluster and apply work with one master down        TestThreeMastersTwoNodes
 //	masters can be added and replaced                      TestMastersGrowAndAreReplaced
+//	a lost quorum and lost masters are recovered           TestRecovery
 //	no secret is readable by other users                   TestSecrets
 //	files are pushed to hosts that cannot reach a mirror   TestPortsBetweenHosts/bootstrap by push
 //	nodes learn routes from a route reflector              TestRouteReflectors

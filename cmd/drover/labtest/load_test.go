@@ -25,13 +25,35 @@ const stayer = "kube-node-1"
 // and as often to pods that stay. More would leave two cores no time for the cluster itself.
 const loadEvery = 40 * time.Millisecond
 
-// load puts the service that was deployed, and the cluster, under the load of a client
-// behind each router and of one of the API. The clients open connections all
-// the time, to the service and to pods that stay; each has five seconds to be answered, as
-// all of the lab's machines on two cores may stand still for three, and none is asked twice. They hold some open as well. The end of it fails when one was
-// not answered, or a write not confirmed; connections to the service that did not outlive
-// what was done are told.
+// load puts the cluster under the load of clients, and of one of the API. The end of it fails when a client was not
+// answered, or a write not confirmed.
 func (c *cluster) load(t *testing.T) (end func(*testing.T)) {
+	t.Helper()
+	endClients := c.clients(t)
+	name := "usual" + fmt.Sprint(time.Now().Unix())
+	w := c.write(t, stayer, name)
+	return func(t *testing.T) {
+		t.Helper()
+		endClients(t)
+		done, retried, failed := w.stop()
+		t.Logf("%d writes, each read again, %d of them again after a refused connection or a lost lead", done, retried)
+		for _, f := range failed {
+			t.Errorf("a write failed: %s", f)
+		}
+		var config struct{ Data map[string]string }
+		c.get(t, &config, "configmap", "labtest-"+name)
+		if got := config.Data["n"]; len(failed) == 0 && got != fmt.Sprint(done-1) {
+			t.Errorf("the last write that was confirmed is %d, and the API has %s", done-1, got)
+		}
+	}
+}
+
+// clients puts the service that was deployed under the load of a client behind each router. The clients open
+// connections all the time, to the service and to pods that stay; each has five seconds to be answered, as
+// all of the lab's machines on two cores may stand still for three, and none is asked twice. They hold some open as
+// well. The end of it fails when one was not answered; connections to the service that did not outlive
+// what was done are told.
+func (c *cluster) clients(t *testing.T) (end func(*testing.T)) {
 	t.Helper()
 	service := c.kubectl(t, "get", "service", "web", "-o", "jsonpath={.spec.clusterIP}")
 	stay := c.stable(t)
@@ -55,22 +77,10 @@ func (c *cluster) load(t *testing.T) (end func(*testing.T)) {
 			wg.Go(func() { h.run(ctx) })
 		}
 	}
-	name := "usual" + fmt.Sprint(time.Now().Unix())
-	w := c.write(t, stayer, name)
 	return func(t *testing.T) {
 		t.Helper()
 		cancel()
 		wg.Wait()
-		done, retried, failed := w.stop()
-		t.Logf("%d writes, each read again, %d of them again after a refused connection or a lost lead", done, retried)
-		for _, f := range failed {
-			t.Errorf("a write failed: %s", f)
-		}
-		var config struct{ Data map[string]string }
-		c.get(t, &config, "configmap", "labtest-"+name)
-		if got := config.Data["n"]; len(failed) == 0 && got != fmt.Sprint(done-1) {
-			t.Errorf("the last write that was confirmed is %d, and the API has %s", done-1, got)
-		}
 		for _, a := range asked {
 			a.tell(t)
 		}

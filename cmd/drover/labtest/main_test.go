@@ -36,6 +36,7 @@ var (
 	truthLab    = named("dt-truth", "10.94.31")
 	servicesLab = named("dt-services", "10.94.32")
 
+	recoveryLab  = named("dt-recovery", "10.94.45")
 	autoscaleLab = named("dt-autoscale", "10.94.38")
 )
 
@@ -56,6 +57,7 @@ var suite = labkit.Suite{
 		servesLab.Lab,
 		puppetLab.Lab,
 		truthLab.Lab,
+		recoveryLab.Lab,
 		servicesLab.Lab,
 		autoscaleLab.Lab,
 	},

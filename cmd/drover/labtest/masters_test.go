@@ -122,12 +122,7 @@ func (c *cluster) masterIsReplaced(t *testing.T, name string) {
 	before := c.ssh(t, name, "sha256sum /etc/kubernetes/pki/etcd/server.key /etc/ssh/ssh_host_ed25519_key")
 	c.Must(t, "power", "kill", name)
 	c.login(t) // at another master
-	if err := os.RemoveAll(filepath.Join(stateDir, c.Name, "machines", name)); err != nil {
-		t.Fatal(err)
-	}
-	if r := c.Run(t, "up", c.path()); r.Code != 0 {
-		t.Fatal(r)
-	}
+	c.renew(t, name)
 	if r := c.drover(t, "apply", "--auto-approve"); r.Code != 65 || !strings.Contains(r.Stderr, "drover node replace "+name) {
 		t.Errorf("an apply takes it for the member: %s", r)
 	}
@@ -149,6 +144,19 @@ func (c *cluster) masterIsReplaced(t *testing.T, name string) {
 	}
 	c.inSync(t)
 	soon(c.routesHeld)(t)
+}
+
+// renew puts empty machines in the places of those that are off.
+func (c *cluster) renew(t *testing.T, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if err := os.RemoveAll(filepath.Join(stateDir, c.Name, "machines", name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if r := c.Run(t, "up", c.path()); r.Code != 0 {
+		t.Fatal(r)
+	}
 }
 
 // neededMasterStays: while one of three masters is dead, neither of the others is taken

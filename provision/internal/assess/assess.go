@@ -72,6 +72,7 @@ func Observation(r Request) (Result, error) {
 		a.warnOfCluster()
 		return a.Result, nil
 	}
+	a.leaveOutLost()
 	if err := a.check(r.Renderable); err != nil {
 		return Result{}, err
 	}
@@ -100,6 +101,12 @@ func (a *assessor) check(renderable func(Result) error) (err error) {
 	// above, so that the operator does not do that for an inventory that is refused anyway.
 	if a.CannotPlan != nil && !a.inspect {
 		return a.CannotPlan
+	}
+	if a.Scope.Recover != nil { // the members are the operation's concern
+		return a.requireIdentity()
+	}
+	if err := a.refuse(a.checkRecovery()); err != nil {
+		return err
 	}
 	if err := a.requireIdentity(); err != nil {
 		return err

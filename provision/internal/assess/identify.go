@@ -59,7 +59,7 @@ func (a *assessor) requireIdentity() error {
 // it works in any state of the cluster (AnyState).
 func (r Result) RequireAPI() error {
 	switch {
-	case !r.Scope.Partial(r.Cluster) && len(r.Scope.Leaving) == 0, r.Scope.AnyState:
+	case !r.Scope.Partial(r.Cluster) && len(r.Scope.Leaving) == 0, r.Scope.AnyState, r.Scope.Recover != nil:
 		return nil
 	case r.State.Phase != identity.Existing:
 		return errors.New("there is no cluster yet: `drover apply` makes it")

@@ -26,7 +26,7 @@ func (a *assessor) refuseReplaceWithoutCluster() error {
 	if len(replaced) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s cannot be replaced: no master that was reached is a member of a cluster %q. A cluster's data is on its masters: where none is left, it is restored from a snapshot",
+	return fmt.Errorf("%s cannot be replaced: no master that was reached is a member of a cluster %q. A cluster's data is on its masters: where none is left, `drover etcd recover --from FILE` restores a backup",
 		replaced[0], a.Cluster.Name)
 }
 
@@ -136,7 +136,7 @@ func (a *assessor) joiner(j cluster.Machine) (cluster.Machine, error) {
 func quorumRefusal(done, name string, s etcd.Status, err error) error {
 	fix := fmt.Sprintf("bring back the members that do not answer; then it can be %s", done)
 	if s.Quorum().Voters == 1 {
-		fix = "its data is nowhere else: bring its machine back; a cluster of three masters can do without one of them"
+		fix = "its data is nowhere else: bring its machine back, or restore a backup with `drover etcd recover --from FILE`; a cluster of three masters can do without one of them"
 	}
 	return s.CannotLose(name, done, err, fix)
 }

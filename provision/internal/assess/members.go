@@ -46,6 +46,9 @@ func (a *assessor) discoverMembers() error {
 	for _, m := range state.Members {
 		a.Kept.Known = append(a.Kept.Known, m.Address)
 	}
+	for _, at := range state.Etcd.Recovery.Latest.Lost {
+		a.Kept.Known = append(a.Kept.Known, at)
+	}
 	if err := state.API.PeersErr; err != nil && state.API.NodesErr == nil {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("Calico's BGP peers could not be listed: %v", err))
 	}
@@ -117,7 +120,10 @@ func unlistedMembers(c *inventory.Cluster, members []cluster.Machine, seen map[s
 	return desired.Kept{Members: identity.Unlisted(c, members), Unknown: unknown}
 }
 
-// staying returns the members that are not being removed.
+// staying returns the members that are neither being removed nor lost. A load balancer may still list a lost master.
 func (a *assessor) staying(members []cluster.Machine) []cluster.Machine {
-	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Machine) bool { return a.Scope.Leaves(m.Name) })
+	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Machine) bool {
+		_, lost := a.State.Etcd.Recovery.Latest.Lost[m.Name]
+		return a.Scope.Leaves(m.Name) || lost && m.Master
+	})
 }

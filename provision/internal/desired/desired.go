@@ -84,6 +84,7 @@ func buildSet(in Inputs) (resource.Set, error) {
 	}
 	b.bigIPs()
 	b.versionsFiles()
+	b.recovery(hosts)
 	return resource.Set{Resources: b.out, Items: b.items}, nil
 }
 
@@ -150,8 +151,8 @@ func (b *builder) fact(h inventory.Host) resource.Fact {
 	return resource.Fact{Host: h.Name, Cluster: b.Cluster.Name, Role: string(h.Role), Versions: b.versions, Own: b.own, Now: b.Now}
 }
 
-// all adds the packages, kernel settings and services of a host.
-func (b *builder) all(h inventory.Host) error {
+// base adds the packages, the kernel settings and the load balancer of a host.
+func (b *builder) base(h inventory.Host) (system, balancer []plan.ID, err error) {
 	if b.nodeReleases == nil {
 		b.nodeReleases = artifact.NodeReleases(b.Cluster)
 	}
@@ -160,11 +161,15 @@ func (b *builder) all(h inventory.Host) error {
 	if b.Cluster.Artifacts.FanOut {
 		b.forReleases = packages // hosts download from each other with curl, which is one of the packages
 	}
-	system, err := b.system(h, packages)
-	if err != nil {
-		return err
+	if system, err = b.system(h, packages); err == nil {
+		balancer, err = b.balancer(h, packages)
 	}
-	balancer, err := b.balancer(h, packages)
+	return system, balancer, err
+}
+
+// all adds the packages, kernel settings and services of a host.
+func (b *builder) all(h inventory.Host) error {
+	system, balancer, err := b.base(h)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/plan"
@@ -80,4 +81,8 @@ type Joins struct {
 	StaleLearners []etcd.Member
 	// Former are the previous machines of workers, by the name that a new machine takes over.
 	Former map[string]cluster.Machine
+	// Recovery is the latest recovery of etcd, and Returned are the masters that it lost and that are back with their
+	// data. Cluster does not contain them.
+	Recovery identity.Recovery
+	Returned []string
 }

@@ -33,7 +33,7 @@ const etcdMemberDir = manifests.EtcdDataDir + "/member/wal"
 func (b *builder) etcdJoin(h inventory.Host) resource.Step {
 	var written string // digest of the file, once this run has written it
 	return resource.Step{
-		ID:    plan.NewID(h.Name, "etcd", "beginning"),
+		ID:    etcdJoinID(h.Name),
 		Want:  plan.State{"member": "can start"},
 		Reads: facts.Scope{Paths: []string{etcdMemberDir, manifests.EtcdJoinPath}},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
@@ -62,6 +62,8 @@ func (b *builder) etcdJoin(h inventory.Host) resource.Step {
 		},
 	}
 }
+
+func etcdJoinID(name string) plan.ID { return plan.NewID(name, "etcd", "beginning") }
 
 // initialMembers returns the initial-cluster settings of an etcd member without data. That is only valid for a
 // master that joins (b.joiner) or is part of a new cluster; for any other it returns an error.

@@ -9,6 +9,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
@@ -57,6 +58,9 @@ func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
 	// All keys must be on the host before etcd starts: an interrupted run would otherwise leave a
 	// cluster that cannot be completed.
 	begin.Needs = append(begin.Needs, resource.FileID(h.Name, trust.Seal().Path))
+	if b.Recovery.Number > 0 { // with etcd's data and without the record, it would count as a lost master that is back
+		begin.Needs = append(begin.Needs, resource.FileID(h.Name, identity.RecoveryPath))
+	}
 	if j := b.joiner(h.Name); j != nil { // the master joins an existing etcd cluster, first as a learner
 		ready := slices.Concat(system, begin.Needs, []plan.ID{data.ID}, ids(inputs))
 		begin.Needs = append(begin.Needs, learnerID(h.Name))

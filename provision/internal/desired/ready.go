@@ -90,9 +90,7 @@ func (b *builder) gates() {
 		kubelets = append(kubelets, kubeletID(h), resource.UnitID(h.Name, manifests.KubeProxyUnit))
 		names = append(names, h.Name)
 	}
-	b.add(resource.Gate{Name: gateEtcd, What: "a quorum of etcd", Limit: 2 * time.Minute, Needs: etcds,
-		Check:   func(ctx context.Context, c *cluster.Client) error { return c.EtcdHealthy(ctx, joining...) },
-		Explain: b.masters(manifests.EtcdUnit, (*cluster.Client).EtcdHealthyOn)})
+	b.etcdGate(etcds, joining)
 	b.add(resource.Gate{Name: gateAPI, What: "an API server that is ready", Limit: 2 * time.Minute, Needs: apis,
 		Check: func(ctx context.Context, c *cluster.Client) error {
 			_, err := c.API(ctx)
@@ -107,4 +105,11 @@ func (b *builder) gates() {
 	// Anew replaces Check if the API was down during planning, because it may then report outdated states.
 	b.add(resource.Gate{Name: gateNodes, What: "all nodes to be Ready", Limit: readyLimit, Needs: append(kubelets, b.calicoIDs()...),
 		Check: ready, Anew: afterHeartbeats(names, leaseVersions, ready), Explain: b.unreadyNodes})
+}
+
+// etcdGate adds the wait for etcd to be healthy on all masters, except those in but.
+func (b *builder) etcdGate(needs []plan.ID, but []string) {
+	b.add(resource.Gate{Name: gateEtcd, What: "a quorum of etcd", Limit: 2 * time.Minute, Needs: needs,
+		Check:   func(ctx context.Context, c *cluster.Client) error { return c.EtcdHealthy(ctx, but...) },
+		Explain: b.masters(manifests.EtcdUnit, (*cluster.Client).EtcdHealthyOn)})
 }

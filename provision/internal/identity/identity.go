@@ -35,7 +35,7 @@ type Result struct {
 // Scope returns the files to read on every host to identify its cluster. They include the trust bundle with its
 // checksum file (the seal), and the lock files, which later show whether another drover run has intervened.
 func Scope() facts.Scope {
-	s := facts.Scope{Trees: []string{lock.Dir}, Paths: []string{membership.Path, trust.Seal().Path, manifests.EtcdJoinPath, etcdWAL}}
+	s := facts.Scope{Trees: []string{lock.Dir}, Paths: []string{membership.Path, RecoveryPath, trust.Seal().Path, manifests.EtcdJoinPath, etcdWAL}}
 	for _, f := range trust.Files() {
 		s.Paths = append(s.Paths, f.Path)
 	}
@@ -62,7 +62,7 @@ func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
 	v, all := summarizeMasters(c, seen, notes), func(names []string) string { return strings.Join(names, ", ") }
 	switch {
 	case v.noted && v.caHolder == "": // noted: at least one master has a note
-		return Result{}, fmt.Errorf("the cluster exists, but no master that was reached holds all of its keys (%s): %s: restore what is missing from a backup of that master", manifests.PKIDir, strings.Join(v.broken, "; "))
+		return Result{}, fmt.Errorf("the cluster exists, but no master that was reached holds all of its keys (%s): %s: restore what is missing from a backup of that master, or see `drover help recovery`", manifests.PKIDir, strings.Join(v.broken, "; "))
 	case v.noted:
 		return Result{Existing, v.caHolder}, nil
 	case len(notes) > 0 && len(v.unreached) > 0: // from here on, only workers can have notes
@@ -70,7 +70,7 @@ func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
 			c.Name, slices.Sorted(maps.Keys(notes))[0], all(v.unreached))
 	case len(notes) > 0:
 		return Result{}, fmt.Errorf("%s belong to a cluster %q, but no master named here does: is the list of masters right? "+
-			"If they lost their disks, see `drover help recovery`",
+			"If they lost their disks, `drover etcd recover --from FILE` restores a backup on them; see `drover help recovery`",
 			all(slices.Sorted(maps.Keys(notes))), c.Name)
 	case len(v.foreignEtcd) > 0:
 		return Result{}, fmt.Errorf("%s: %s holds the data of an etcd that drover did not make: is it the machine you mean? If the data can go, remove the directory", all(v.foreignEtcd), manifests.EtcdDataDir)

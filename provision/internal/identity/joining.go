@@ -77,7 +77,7 @@ func StaleLearners(c *inventory.Cluster, members []etcd.Member) []etcd.Member {
 func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, replaced bool) (*cluster.Machine, *diag.Problem) {
 	at := slices.IndexFunc(members, func(m etcd.Member) bool { return m.At(h.Address) })
 	named := slices.IndexFunc(members, func(m etcd.Member) bool { return m.Name == h.Name })
-	data := hasEtcdData(snap)
+	data := HasEtcdData(snap)
 	noted := HasNote(snap)
 	switch {
 	case data && at < 0 && named < 0:
@@ -106,7 +106,7 @@ func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, repla
 // former returns the previous machine of h, whose etcd member is m. It returns a problem if the new machine
 // has a note (noted) or kubelet credentials, because no earlier state is reused.
 func former(h inventory.Host, snap facts.Snapshot, m etcd.Member, noted bool) (*cluster.Machine, *diag.Problem) {
-	joined := hasKubeletCert(snap)
+	joined := HasKubeletCert(snap)
 	if !noted && !joined {
 		return &cluster.Machine{Name: h.Name, Master: true, Etcd: &m}, nil
 	}

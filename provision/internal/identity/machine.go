@@ -62,12 +62,14 @@ func HasNote(probe facts.Snapshot) bool {
 	return ok
 }
 
-func hasEtcdData(probe facts.Snapshot) bool {
+// HasEtcdData reports whether etcd has started on a machine.
+func HasEtcdData(probe facts.Snapshot) bool {
 	_, ok := probe.Dirs[etcdWAL]
 	return ok
 }
 
-func hasKubeletCert(probe facts.Snapshot) bool {
+// HasKubeletCert reports whether a machine has the credentials of a kubelet.
+func HasKubeletCert(probe facts.Snapshot) bool {
 	_, ok := probe.Files[KubeletCert]
 	return ok
 }

@@ -49,7 +49,7 @@ func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, note
 		case noted:
 			s.broken = append(s.broken, m.Name+": "+err.Error())
 		}
-		data := hasEtcdData(snap)
+		data := HasEtcdData(snap)
 		_, joining := snap.Files[manifests.EtcdJoinPath]
 		switch {
 		case joining:

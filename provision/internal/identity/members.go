@@ -49,7 +49,7 @@ func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cl
 // empty reports whether a machine has neither etcd data nor a note, the membership file written when it joins.
 func empty(snap facts.Snapshot) bool {
 	noted := HasNote(snap)
-	data := hasEtcdData(snap)
+	data := HasEtcdData(snap)
 	return !noted && !data
 }
 
@@ -57,7 +57,7 @@ func empty(snap facts.Snapshot) bool {
 // is an etcd member whose address has changed. snap is the machine's state, and is empty unless reached is set.
 func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Machine) *diag.Problem {
 	noted := HasNote(snap)
-	data := hasEtcdData(snap)
+	data := HasEtcdData(snap)
 	moved := m.Address.IsValid() && m.Address != h.Address
 	back := fmt.Sprintf("set its address back to %s; to put another machine in its place, use `drover node replace %s`", m.Address, h.Name)
 	switch {

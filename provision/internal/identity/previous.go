@@ -19,7 +19,7 @@ import (
 // kubelet credentials, because no earlier state is reused.
 func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains bool) (bool, *diag.Problem) {
 	noted := HasNote(snap)
-	joined := hasKubeletCert(snap)
+	joined := HasKubeletCert(snap)
 	switch {
 	case noted: // the machine has a membership file, so it is the current member
 		return false, nil
@@ -51,7 +51,7 @@ func notEmpty(h inventory.Host, what, fix string) *diag.Problem {
 // PreviousNode returns node if it belongs to a previous machine: a kubelet has reported its address, and the
 // probed machine has no credentials to have done so. Otherwise it returns the zero NodeState.
 func PreviousNode(snap facts.Snapshot, node kube.NodeState) kube.NodeState {
-	if hasKubeletCert(snap) || !node.Address.IsValid() {
+	if HasKubeletCert(snap) || !node.Address.IsValid() {
 		return kube.NodeState{}
 	}
 	return node

@@ -60,7 +60,7 @@ func (e *NoQuorumError) Error() string {
 	}
 	fix := ""
 	if unreachable {
-		fix = "\n  fix: bring one of the others back: etcd needs more than half of them as well. Where they are gone for good, the cluster's data is in the snapshots that the masters keep (/var/lib/drover/etcd-snapshots) and that were copied elsewhere"
+		fix = "\n  fix: bring one of the others back: etcd needs more than half of them as well. If they are gone for good, `drover etcd recover --lost NAME…` goes on without them"
 		for i, text := range why {
 			why[i], _, _ = strings.Cut(text, "\n  fix: ")
 		}

@@ -82,19 +82,17 @@ func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 	if ctx.Err() != nil { // do not report canceled probes as unreachable hosts
 		return nil, c.interrupted(ctx)
 	}
+	recoveries := recoveryFinder{c, s.Cluster}
+	recoveries.leaveOut()
 	c.Masters = c.recordedMasters()
-	// Decide from the hosts whether the cluster exists (Phase) and which master has its CAs (CAHolder).
-	if c.Result, c.Err = identity.Of(s.Cluster, c.own()); c.Err == nil {
-		if c.KeysErr = c.readKeys(ctx); c.KeysErr != nil {
-			c.Result = identity.Result{}
-		}
-	}
+	recoveries.identify(ctx)
 	c.State.Access = c.access()
 	if c.Phase == identity.Existing {
 		record := c.askServices(ctx)
 		c.askCluster(ctx)
 		record()
 	}
+	recoveries.askForRecovery(ctx)
 	if ctx.Err() != nil { // the cancellation may have left the state incomplete
 		return nil, c.interrupted(ctx)
 	}

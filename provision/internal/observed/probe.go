@@ -44,7 +44,7 @@ func (c *collector) probeAll(ctx context.Context) {
 		return all
 	})
 	defer byHost() // waits for the goroutine, also if no host was reached
-	always := facts.Union(identity.Scope(), versions.Scope(), puppet.Scope(), facts.Scope{PodNetwork: c.Cluster.PodCIDR})
+	always := facts.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.Recover.scope(), facts.Scope{PodNetwork: c.Cluster.PodCIDR})
 	var mu sync.Mutex
 	type prober func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
 	// probe connects to hosts and reads each with one, once its channel from known is closed. It records the result in

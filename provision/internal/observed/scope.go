@@ -34,6 +34,8 @@ type Scope struct {
 	// SkipUnreachable means that the command ignores unreachable hosts: they do not make it refuse to run, and its
 	// report does not list them as work for the next run.
 	SkipUnreachable bool
+	// Recover is set if the command recovers etcd. It then needs neither a quorum nor the API.
+	Recover *Recover
 }
 
 // Changes reports whether the command configures or removes hosts. Other commands only use the API, or

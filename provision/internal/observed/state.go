@@ -79,6 +79,8 @@ type Etcd struct {
 	Members []etcd.Member // confirmed by a quorum
 	// Disputed says why Members is unknown: no quorum confirmed the list, or it was not requested.
 	Disputed error
+	// Recovery is read from the hosts, not from etcd.
+	Recovery Recovery
 	// Full means that etcd raises NOSPACE. It is read only with Request.Health.
 	Full bool
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/history"
+	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/lock"
 	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/pki"
@@ -77,7 +78,7 @@ func Of(name string, rs []resource.Resource, c *inventory.Cluster) Host {
 			}
 		}
 	}
-	h.Files = append(h.Files, manifests.EtcdJoinPath)
+	h.Files = append(h.Files, manifests.EtcdJoinPath, identity.RecoveryPath)
 	for _, f := range pki.FormerFiles() {
 		h.Files = append(h.Files, f.Path)
 	}

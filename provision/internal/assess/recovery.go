@@ -1,0 +1,52 @@
+package assess
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/droverctl/drover/inventory"
+)
+
+// leaveOutLost takes the masters that were lost in a recovery of etcd out of the inventory and the scope. Until empty
+// machines take their places, the cluster is lived with as if the inventory did not have them.
+func (a *assessor) leaveOutLost() {
+	r := a.State.Etcd.Recovery
+	if len(r.LeftOut) == 0 {
+		return
+	}
+	a.Cluster = r.Without(a.Cluster)
+	a.Scope.Hosts = slices.DeleteFunc(slices.Clone(a.Scope.Hosts), func(h inventory.Host) bool { return r.LeavesOut(h.Name) })
+	a.Scope.Targets = maps.Clone(a.Scope.Targets)
+	for _, name := range r.LeftOut {
+		delete(a.Scope.Targets, name)
+		delete(a.Unreachable, name)
+	}
+}
+
+// checkRecovery refuses a change while a recovery is unfinished, and one that is about a lost master. It names the
+// lost masters as faults.
+func (a *assessor) checkRecovery() error {
+	r := a.State.Etcd.Recovery
+	day := r.Latest.When.UTC().Format("2006-01-02")
+	if r.Latest.Unfinished {
+		again := "--from FILE"
+		if r.Latest.From == "" {
+			again = "--lost " + strings.Join(slices.Sorted(maps.Keys(r.Latest.Lost)), " ")
+		}
+		return fmt.Errorf("the recovery of etcd on %s that was begun on %s is not finished\n  fix: run `drover etcd recover %s` again", r.Latest.Survivor, day, again)
+	}
+	for _, name := range r.LeftOut {
+		fault := fmt.Sprintf("%s was lost in the recovery of %s, and is left out; fix: put an empty machine in its place and run `drover apply`, or delete it from the inventory", name, day)
+		if slices.Contains(r.Returned, name) {
+			fault = fmt.Sprintf("%s was lost in the recovery of %s, and is back with the former etcd's data: it must not run; fix: `drover apply` stops it; "+
+				"after `drover reset %[1]s`, which deletes those data, it joins by `drover apply`", name, day)
+		}
+		if a.mayDiffer(name) {
+			return fmt.Errorf("%s", strings.Replace(fault, "; fix:", "\n  fix:", 1))
+		}
+		a.Faults = append(a.Faults, fault)
+	}
+	return nil
+}

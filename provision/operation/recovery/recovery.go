@@ -1,0 +1,208 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/backup"
+	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/restore"
+	"github.com/droverctl/drover/provision/operation"
+	"github.com/droverctl/drover/provision/plan"
+)
+
+// Operation holds what the operator asked for.
+type Operation struct {
+	Lost []string // masters that are gone for good
+	// Survivor is the master that becomes the cluster. It may be empty if only one can.
+	Survivor string
+	// From is the backup to restore. Without one, the survivor's own data are used.
+	From *Backup
+	// PoweredOff is the operator's word that the lost masters do not run, where only a firewall may be answering.
+	PoweredOff bool
+	// Began is when the command was given.
+	Began time.Time
+}
+
+// Backup is a backup that was verified, with what is in it.
+type Backup struct {
+	file     *backup.File
+	contents backup.Contents
+}
+
+// OpenBackup decrypts and verifies a backup with a private key from one of the identity files. ask returns the
+// passphrase of such a file, and may be nil.
+func OpenBackup(ctx context.Context, path string, identities []string, ask func(ctx context.Context, file string) ([]byte, error)) (*Backup, error) {
+	var passphrase backup.Passphrase
+	if ask != nil {
+		passphrase = func(file string) ([]byte, error) { return ask(ctx, file) }
+	}
+	file, err := backup.OpenWith(ctx, path, identities, passphrase)
+	if err != nil {
+		return nil, err
+	}
+	contents, err := file.Inspect(ctx)
+	return &Backup{file, contents}, err
+}
+
+// source returns what identifies the data in the record of a recovery.
+func (o Operation) source() string {
+	if o.From == nil {
+		return ""
+	}
+	return o.From.file.Manifest.Snapshot.SHA256
+}
+
+// Scope returns all hosts, because each has a load balancer and gets the record. Only a restore has a target: the
+// master that it installs.
+func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
+	s := observed.Scope{Hosts: c.Hosts(), Recover: &observed.Recover{Lost: o.Lost}, SkipUnreachable: true}
+	if o.From != nil {
+		s.Recover.Keys, s.Targets = o.From.file.Keys, map[string]bool{o.target(c): true}
+	}
+	return s
+}
+
+// target returns the master that a backup is restored on, or "".
+func (o Operation) target(c *inventory.Cluster) string {
+	for _, m := range c.KubeMasters {
+		if m.Name == o.Survivor || o.Survivor == "" && !slices.Contains(o.Lost, m.Name) {
+			return m.Name
+		}
+	}
+	return ""
+}
+
+// recovering builds the proposal of a recovery.
+type recovering struct {
+	Operation
+	in       operation.Input
+	seen     observed.Recovery
+	p        *operation.Proposal
+	survivor inventory.Host
+	member   restore.Member // with the record that the hosts get
+	goesOn   bool           // an earlier run has begun this recovery
+}
+
+// Plan returns the steps, or refuses. First the survivor records the recovery as unfinished, which keeps other commands
+// from changing the cluster. Then all hosts record it and their load balancers drop the other masters, which are stopped
+// if they run. Only then are etcd's data replaced. Last, the Nodes of the other masters are deleted.
+func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
+	r := &recovering{Operation: o, in: in, seen: in.Observed.Etcd.Recovery, p: &operation.Proposal{}}
+	if r.isDone() {
+		r.p.Warnings = []string{fmt.Sprintf("this recovery was made on %s, and etcd has its quorum", r.seen.Latest.When.UTC().Format(minute))}
+		return r.p, nil
+	}
+	if err := r.check(); err != nil {
+		return r.p, err
+	}
+	r.member = restore.Member{Recovery: r.record(), Address: r.survivor.Address}
+	r.warn()
+
+	begun := r.begun()
+	fenced, err := r.fence(begun.ID)
+	if err != nil {
+		return r.p, err
+	}
+	data := r.data(fenced)
+	started := []plan.ID{data.ID}
+	if o.From != nil {
+		set, needs, err := desired.ControlPlane(r.rendering(), r.survivor, slices.Collect(maps.Keys(r.member.Lost)), data.ID)
+		if err != nil {
+			return r.p, err
+		}
+		for i := range set.Items {
+			set.Items[i].Needs = append(slices.Clip(set.Items[i].Needs), begun.ID)
+			started = append(started, set.Items[i].ID)
+		}
+		r.p.Wanted = resource.Set{Resources: append(r.p.Wanted.Resources, set.Resources...), Items: append(r.p.Wanted.Items, set.Items...)}
+		data.Needs = append(data.Needs, needs...)
+	}
+	serves := r.serves(started)
+	deleted := r.nodesDeleted(serves.Item().ID)
+	r.p.Add(begun, data, serves, deleted, r.finished(deleted.ID))
+	return r.p, nil
+}
+
+// minute is the layout of times in messages.
+const minute = "2006-01-02 15:04 UTC"
+
+// record returns the record of this recovery. All masters but the survivor stop being members of etcd.
+func (r *recovering) record() identity.Recovery {
+	latest := r.seen.Latest
+	if r.goesOn {
+		latest.Unfinished = false
+		return latest
+	}
+	lost := map[string]netip.Addr{}
+	maps.Copy(lost, latest.Lost)
+	for _, m := range r.seen.Listed.KubeMasters {
+		lost[m.Name] = m.Address
+	}
+	for _, m := range r.seen.Gone {
+		lost[m.Name] = m.Address
+	}
+	delete(lost, r.survivor.Name)
+	return identity.Recovery{
+		UID: r.in.Observed.UID, Number: latest.Number + 1, When: r.Began.UTC().Truncate(time.Second),
+		Survivor: r.survivor.Name, From: r.source(), Lost: lost,
+	}
+}
+
+// rendering returns the inputs of package desired for a cluster whose only master is the survivor.
+func (r *recovering) rendering() desired.Inputs {
+	d := r.in.Desired.Inputs
+	d.Kept = desired.Kept{}
+	d.Cluster = r.in.Cluster.Without(func(h inventory.Host) bool { return h.Role == inventory.RoleMaster && h.Name != r.survivor.Name })
+	return d
+}
+
+// fence adds what keeps the other masters from serving: the records, the load balancers, and the stop of those that
+// run. It returns the IDs of all that.
+func (r *recovering) fence(begun plan.ID) (ids []plan.ID, err error) {
+	d := r.rendering()
+	d.Lock, d.Emptied = artifact.Lock{}, []plan.ID{begun} // no lock file, no facts: the next apply rewrites them
+	d.Unreachable = func(name string) bool {              // a restore installs the survivor's load balancer with its control plane
+		return !identity.HasNote(r.in.Observed.Probes[name]) || r.From != nil && name == r.survivor.Name
+	}
+	steps, err := desired.Balancers(d)
+	for _, h := range d.Cluster.KubeNodes {
+		if !d.Unreachable(h.Name) {
+			steps = append(steps, desired.RecoveryFile(h.Name, r.member.Recovery, begun))
+		}
+	}
+	for _, name := range r.running() {
+		steps = append(steps, desired.Stopped(name, begun))
+	}
+	r.p.Add(steps...)
+	for _, s := range steps {
+		ids = append(ids, s.Item().ID)
+	}
+	return append(ids, begun), err
+}
+
+// running returns the masters other than the survivor that were reached and have etcd's data.
+func (r *recovering) running() []string {
+	names := slices.Concat(r.seen.Returned, r.withData())
+	return slices.DeleteFunc(names, func(name string) bool { return name == r.survivor.Name })
+}
+
+// withData returns the masters that are not left out and have etcd's data.
+func (r *recovering) withData() []string {
+	return slices.DeleteFunc(inventory.Names(r.in.Cluster.KubeMasters), func(name string) bool {
+		return !identity.HasEtcdData(r.in.Observed.Probes[name])
+	})
+}
+
+// apiPort returns the address of a master's API server.
+func apiPort(a netip.Addr) netip.AddrPort { return netip.AddrPortFrom(a, manifests.APIServerPort) }

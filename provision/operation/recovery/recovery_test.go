@@ -1,0 +1,131 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/backup"
+	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/membership"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/restore"
+	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/operation"
+	"github.com/droverctl/drover/provision/plan"
+)
+
+// world returns the input for a cluster with a node, and a master m1, m2… for each letter: "d" has etcd's data and
+// answers without a leader, "s" has them and has stopped, "e" is empty, and "-" is gone. Later masters have more of the log.
+func world(o Operation, masters string) operation.Input {
+	c, s := &inventory.Cluster{Name: "prod"}, &observed.State{UID: "u", Probes: map[string]facts.Snapshot{}}
+	c.Etcd.Version = "3.6.16"
+	r, unreachable := &s.Etcd.Recovery, map[string]error{}
+	member := func() facts.Snapshot { return facts.Snapshot{Texts: map[string]string{membership.Path: "uid=u\n"}} }
+	c.KubeNodes, s.Probes["n1"] = []inventory.Host{{Name: "n1", Role: inventory.RoleNode}}, member()
+	for i, kind := range masters {
+		m := inventory.Host{Name: fmt.Sprint("m", i+1), Role: inventory.RoleMaster, Address: netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)})}
+		c.KubeMasters = append(c.KubeMasters, m)
+		status := etcd.MemberStatus{Member: etcd.Member{Name: m.Name}, RaftIndex: uint64(i)}
+		if kind != 'd' {
+			status.Err = errors.New("no answer")
+		}
+		s.Etcd.Status.Members = append(s.Etcd.Status.Members, status)
+		switch kind {
+		case '-':
+			r.Gone = append(r.Gone, observed.Gone{Backend: manifests.Backend{Name: m.Name, Address: m.Address}})
+			if !slices.Contains(o.Lost, m.Name) {
+				unreachable[m.Name] = status.Err
+			}
+		case 'e':
+			s.Probes[m.Name] = facts.Snapshot{}
+		default:
+			probe := member()
+			probe.Dirs = map[string]facts.File{manifests.EtcdDataDir + "/member/wal": {}}
+			s.Probes[m.Name] = probe
+		}
+	}
+	r.Listed, r.LeftOut = c, o.Lost
+	in := operation.Input{Cluster: r.Without(c), Observed: s, Unreachable: unreachable}
+	in.Desired.Inputs = desired.Inputs{Cluster: in.Cluster, Bundle: &trust.Bundle{}}
+	return in
+}
+
+func TestRefusals(t *testing.T) {
+	lost := func(names ...string) Operation { return Operation{Lost: names} }
+	from := func(cluster, version string) Operation {
+		file := &backup.File{Manifest: backup.Manifest{Cluster: cluster, UID: "u"}, Keys: &trust.Bundle{}}
+		file.Manifest.Snapshot.SHA256, file.Manifest.Snapshot.Version = "digest", version
+		return Operation{From: &Backup{file: file}}
+	}
+	sign := func(s restore.Sign) func(*observed.State) {
+		return func(state *observed.State) { state.Etcd.Recovery.Gone[0].Sign = s }
+	}
+	for _, tt := range []struct {
+		o       Operation
+		masters string
+		change  func(*observed.State)
+		want    string
+	}{
+		{lost("m3"), "dd-", func(s *observed.State) { s.Etcd.Status.Members[0].LeaderID, s.Etcd.Status.Members[1].LeaderID = 1, 1 }, "etcd has its quorum"},
+		{lost("m3"), "ss-", nil, "enough for a quorum"},
+		{lost("m2", "m3"), "ds-", nil, "m2 is not lost: drover has logged in"},
+		{lost("m2", "m3"), "d--", sign(restore.Sign{Text: "n1 connects", Sure: true}), "m2 is not lost: n1 connects"},
+		{lost("m2", "m3"), "d--", sign(restore.Sign{Text: "refused"}), "m2 may still run: refused (use --powered-off"},
+		{lost("m2"), "d--", nil, "m3 (10.0.0.3) does not answer, and is not named"},
+		{lost("m2", "m3", "n1"), "d--", nil, "n1 is not lost"},
+		{lost("m2", "m3", "m4"), "d--", nil, `has a master "m4"`},
+		{lost("m2", "m3"), "e--", nil, "--from FILE"},
+		{lost("m3", "m4", "m5"), "ds---", nil, "--survivor NAME"},
+		{lost("m2", "m3"), "d--", func(s *observed.State) { s.Etcd.Status.Members[0].Learner = true }, "no master is left"},
+		{from("prod", "3.6.0"), "dee", nil, "m1 still has etcd's data"},
+		{from("prod", "3.6.0"), "ee-", nil, "m3 (10.0.0.3) does not answer"},
+		{from("test", "3.6.0"), "eee", nil, `the backup is of the cluster "test"`},
+		{from("prod", "3.7.0"), "eee", nil, "made by etcd 3.7, and m1 would run etcd 3.6.16"},
+		{from("prod", "3.6.0"), "eee", func(s *observed.State) {
+			s.Probes["m1"] = facts.Snapshot{Files: map[string]facts.File{trust.Files()[1].Path: {SHA256: "sha256:newer"}}}
+		}, "a key is never overwritten"},
+	} {
+		t.Run(tt.want, func(t *testing.T) {
+			in := world(tt.o, tt.masters)
+			if tt.change != nil {
+				tt.change(in.Observed)
+			}
+			p, err := tt.o.Plan(in)
+			said := fmt.Sprint(err)
+			for _, problem := range p.Problems {
+				said += problem.Paragraph()
+			}
+			if !strings.Contains(said, tt.want) {
+				t.Error(said)
+			}
+		})
+	}
+}
+
+// Of two that are left, the one with more of the log survives. Its data are replaced only after the other is stopped
+// and the node has dropped the others and has the record.
+func TestOrder(t *testing.T) {
+	o := Operation{Lost: []string{"m3", "m4", "m5"}}
+	p, err := o.Plan(world(o, "dde--"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(p.Wanted.Items, func(i plan.Item) bool { return strings.HasPrefix(string(i.ID), "m2/etcd:a cluster of one") })
+	if i < 0 {
+		t.Fatal(p.Wanted.Items)
+	}
+	for _, id := range []plan.ID{"m2/recovery:begun", "m1/lost-master:stopped", "n1/unit:" + manifests.HAProxyUnit, "n1/file:" + identity.RecoveryPath} {
+		if !slices.Contains(p.Wanted.Items[i].Needs, id) {
+			t.Errorf("the data do not wait for %s", id)
+		}
+	}
+}

@@ -1,0 +1,161 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/trust"
+)
+
+// hasQuorum reports whether a read went through etcd's quorum.
+func (r *recovering) hasQuorum() bool {
+	s := r.in.Observed.Etcd.Status
+	return s.Quorum().Has() && s.ReadErr == nil
+}
+
+// isDone reports whether the same command has been carried out to its end.
+func (r *recovering) isDone() bool {
+	latest := r.seen.Latest
+	other := func(name string) bool { _, lost := latest.Lost[name]; return !lost }
+	return latest.Number > 0 && !latest.Unfinished && latest.From == r.source() && !slices.ContainsFunc(r.Lost, other) && r.hasQuorum()
+}
+
+// check finds the survivor, and returns the first reason not to recover.
+func (r *recovering) check() error {
+	latest := r.seen.Latest
+	r.goesOn = latest.Unfinished && latest.From == r.source() && (r.Survivor == "" || r.Survivor == latest.Survivor)
+	if !r.goesOn {
+		if err := r.checkLost(); err != nil {
+			return err
+		}
+	}
+	find := r.findSurvivor
+	if r.From != nil {
+		find = r.findTarget
+	}
+	name, err := find()
+	if err != nil {
+		return err
+	}
+	r.survivor, _ = r.in.Cluster.Host(name)
+	if _, reached := r.in.Observed.Probes[name]; !reached || r.survivor.Role != inventory.RoleMaster {
+		return fmt.Errorf("%s cannot become the cluster: it is no master of the inventory that was reached and is not lost", name)
+	}
+	if r.From != nil {
+		return r.checkBackup()
+	}
+	return nil
+}
+
+// checkLost refuses unless the quorum is gone, and all masters that were not reached are named and silent.
+func (r *recovering) checkLost() error {
+	if r.hasQuorum() {
+		return fmt.Errorf("etcd has its quorum (%s), so there is nothing to recover\n  fix: `drover node remove NAME --unreachable` removes a master that is gone, and `drover node replace NAME` replaces it",
+			r.in.Observed.Etcd.Status.Quorum())
+	}
+	for _, name := range r.Lost {
+		probe, reached := r.in.Observed.Probes[name]
+		_, before := r.seen.Latest.Lost[name]
+		switch {
+		case before:
+		case reached && (identity.HasNote(probe) || identity.HasEtcdData(probe)):
+			return fmt.Errorf("%s is not lost: drover has logged in there\n  fix: if its etcd has stopped, `drover apply` starts it; if it is beyond repair, power it off, or leave it out of --lost to have it stopped", name)
+		case !reached && !slices.ContainsFunc(r.seen.Gone, func(m observed.Gone) bool { return m.Name == name }):
+			return fmt.Errorf("neither the inventory nor the cluster has a master %q", name)
+		}
+	}
+	for _, m := range r.seen.Gone {
+		_, listed := r.in.Cluster.Host(m.Name) // not those named as lost
+		at, before := r.seen.Latest.Lost[m.Name]
+		switch {
+		case before && at == m.Address: // it is no member of this etcd
+		case m.Sign.Sure:
+			return fmt.Errorf("%s is not lost: %s\n  fix: repair it, or power it off for good; if it is a new, empty machine, let drover log in there", m.Name, m.Sign.Text)
+		case !slices.Contains(r.Lost, m.Name) && (r.From == nil || listed && r.in.Unreachable[m.Name] != nil):
+			return fmt.Errorf("%s (%s) does not answer, and is not named as lost\n  fix: bring it back or, if it is gone for good, add it to --lost", m.Name, m.Address)
+		case m.Sign.Text != "" && !r.PoweredOff:
+			r.p.Problems = append(r.p.Problems, diag.Problem{Summary: fmt.Sprintf("%s may still run: %s", m.Name, m.Sign.Text), Override: "--powered-off"})
+		}
+	}
+	return nil
+}
+
+// findSurvivor returns the master whose data become the cluster's.
+func (r *recovering) findSurvivor() (string, error) {
+	if r.goesOn {
+		return r.seen.Latest.Survivor, nil
+	}
+	status, left := r.in.Observed.Etcd.Status, r.withData()
+	left = slices.DeleteFunc(left, func(name string) bool { // a learner may lack most of the data
+		return slices.ContainsFunc(status.Members, func(m etcd.MemberStatus) bool { return m.Name == name && m.Learner })
+	})
+	voters := status.Quorum().Voters
+	if voters == 0 { // no member answers
+		voters = len(r.in.Cluster.KubeMasters) + len(r.Lost)
+	}
+	switch {
+	case len(left) == 0:
+		return "", errors.New("no master is left that has etcd's data\n  fix: `drover etcd recover --from FILE` restores a backup")
+	case 2*len(left) > voters:
+		return "", fmt.Errorf("%s of %d masters still have etcd's data, which is enough for a quorum\n  fix: `drover apply` starts their etcd, and `drover status` says what else is wrong",
+			strings.Join(left, ", "), voters)
+	case slices.Contains(left, r.Survivor):
+		return r.Survivor, nil
+	case r.Survivor != "":
+		return "", fmt.Errorf("%s cannot be the survivor: those with a vote and etcd's data are %s", r.Survivor, strings.Join(left, ", "))
+	case len(left) == 1:
+		return left[0], nil
+	}
+	return furthest(left, status)
+}
+
+// furthest returns the master that has committed the most of etcd's log.
+func furthest(names []string, s etcd.Status) (best string, err error) {
+	var most uint64
+	for _, name := range names {
+		i := slices.IndexFunc(s.Members, func(m etcd.MemberStatus) bool { return m.Name == name && m.Err == nil })
+		if i < 0 {
+			return "", fmt.Errorf("it is not known which of %s has the newest data, because etcd on %s does not answer\n  fix: name the one that ran last, with --survivor NAME", strings.Join(names, ", "), name)
+		}
+		if index := s.Members[i].RaftIndex; best == "" || index > most {
+			best, most = name, index
+		}
+	}
+	return best, nil
+}
+
+// findTarget returns the master that the backup is restored on. Data that may be newer are only replaced on request.
+func (r *recovering) findTarget() (string, error) {
+	if left := r.withData(); len(left) > 0 && !r.goesOn && r.Survivor == "" {
+		return "", fmt.Errorf("%s still has etcd's data, which are probably newer than the backup\n  fix: `drover etcd recover --lost NAME…` recovers from them; if they are damaged, add --survivor %[1]s, which sets them aside", left[0])
+	}
+	if name := r.target(r.seen.Listed); name != "" {
+		return name, nil
+	}
+	return "", errors.New("no master is left to restore the backup on\n  fix: put an empty machine into the inventory as a master")
+}
+
+// checkBackup refuses a backup that does not fit the hosts.
+func (r *recovering) checkBackup() error {
+	file, state := r.From.file, r.in.Observed
+	minor := func(version string) string { return version[:max(0, strings.LastIndexByte(version, '.'))] }
+	switch stored := minor(file.Manifest.Snapshot.Version); {
+	case file.Manifest.Cluster != r.in.Cluster.Name || file.Manifest.UID != state.UID:
+		return fmt.Errorf("the backup is of the cluster %q (%s), not of %q (%s)", file.Manifest.Cluster, file.Manifest.UID, r.in.Cluster.Name, state.UID)
+	case stored != "" && stored != minor(r.in.Cluster.Etcd.Version):
+		return fmt.Errorf("the backup was made by etcd %s, and %s would run etcd %s\n  fix: write a version of %[1]s into the inventory's etcd block", stored, r.survivor.Name, r.in.Cluster.Etcd.Version)
+	}
+	for _, f := range trust.Files() {
+		if have := state.Probes[r.survivor.Name].Files[f.Path].SHA256; have != "" && have != file.Keys.Digest(f.Path) {
+			return fmt.Errorf("%s has another %s than the backup, and a key is never overwritten\n  fix: use a backup that was taken since the keys were rotated, or an empty machine", r.survivor.Name, f.Path)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,193 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/removal"
+	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/restore"
+	"github.com/droverctl/drover/provision/plan"
+)
+
+// once returns a step that every run of an unfinished recovery performs, because only doing it shows that it is done.
+func once(id plan.ID, want plan.State, needs []plan.ID, perform func(context.Context, resource.Env) error) resource.Step {
+	var done bool
+	return resource.Step{
+		ID: id, Needs: needs, Want: want,
+		ReadState: func(context.Context, resource.Observation) (plan.State, error) {
+			if !done {
+				return nil, nil
+			}
+			return want, nil
+		},
+		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
+			err := perform(ctx, w)
+			done = err == nil
+			return err
+		},
+	}
+}
+
+// write writes the record on the survivor.
+func (r *recovering) write(ctx context.Context, w resource.Env, unfinished bool) error {
+	record := r.member.Recovery
+	record.Unfinished = unfinished
+	return desired.RecoveryFile(r.survivor.Name, record).Apply(ctx, w, plan.Change{})
+}
+
+// begun returns the step that records the recovery as unfinished. A lost master may have come back while the operator
+// read the plan, so it listens once more.
+func (r *recovering) begun() resource.Step {
+	return once(plan.NewID(r.survivor.Name, "recovery", "begun"), plan.State{"recorded": "yes"}, nil, func(ctx context.Context, w resource.Env) error {
+		if !r.goesOn {
+			if err := r.stillLost(ctx, w.Cluster); err != nil {
+				return err
+			}
+		}
+		return r.write(ctx, w, true)
+	})
+}
+
+// stillLost returns an error if a lost master accepts a connection from the survivor.
+func (r *recovering) stillLost(ctx context.Context, c *cluster.Client) error {
+	errs := make(chan error, len(r.seen.Gone))
+	for _, m := range r.seen.Gone {
+		go func() {
+			var err error
+			if r.seen.Latest.Lost[m.Name] != m.Address {
+				if sign, _ := restore.Listen(ctx, r.survivor.Name, through{c, r.survivor.Name}, m.Address, restore.Ports(0)); sign.Sure {
+					err = fmt.Errorf("%s is back, so nothing was changed: %s", m.Name, sign.Text)
+				}
+			}
+			errs <- err
+		}()
+	}
+	var err error
+	for range r.seen.Gone {
+		err = errors.Join(err, <-errs)
+	}
+	return err
+}
+
+// through opens connections from a master.
+type through struct {
+	*cluster.Client
+	name string
+}
+
+func (t through) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	for _, m := range t.Masters {
+		if m.Name == t.name {
+			return m.Dial(ctx, network, addr)
+		}
+	}
+	return nil, fmt.Errorf("no connection to %s", t.name)
+}
+
+// data returns the step that makes the survivor's etcd a cluster of one.
+func (r *recovering) data(needs []plan.ID) resource.Step {
+	from := "its own data"
+	if r.From != nil {
+		from = "the backup"
+	}
+	s := once(plan.NewID(r.survivor.Name, "etcd", "a cluster of one, from "+from), plan.State{"data": "replaced"}, needs, func(ctx context.Context, w resource.Env) error {
+		survivor, err := w.Host(r.survivor.Name)
+		if err != nil {
+			return err
+		}
+		before := r.member.Before()
+		now, err := facts.Probe(ctx, survivor, facts.Scope{Paths: []string{before}})
+		if err != nil {
+			return err
+		}
+		if _, replaced := now.Dirs[before]; r.From != nil && !replaced {
+			snapshot, err := r.From.file.Snapshot()
+			if err != nil {
+				return err
+			}
+			defer snapshot.Close()
+			if err := r.member.Receive(ctx, survivor, snapshot, r.From.file.Manifest.Snapshot.Size); err != nil {
+				return err
+			}
+		}
+		if err := r.member.Replace(ctx, survivor, r.in.Desired.Now()); err != nil {
+			return err
+		}
+		if identity.HasEtcdData(r.in.Observed.Probes[r.survivor.Name]) {
+			w.AddNote(fmt.Sprintf("%s keeps its former data in %s: delete them when the cluster is well", r.survivor.Name, before))
+		}
+		return nil
+	})
+	s.IsLarge = true
+	return s
+}
+
+// serveLimit is how long etcd and the API server may take to start.
+const serveLimit = 5 * time.Minute
+
+// serves returns the wait for the survivor to be etcd's only member, and for its API server.
+func (r *recovering) serves(after []plan.ID) resource.Gate {
+	return resource.Gate{
+		Name: "recovered", What: "etcd and the API server on " + r.survivor.Name, Limit: serveLimit, Again: after,
+		Check: func(ctx context.Context, c *cluster.Client) error {
+			if !c.Exists() {
+				return cluster.ErrNoCluster
+			}
+			if err := c.Ready(ctx, r.survivor.Name); err != nil {
+				return err
+			}
+			members, err := c.EtcdQuorumMembers(ctx)
+			if err == nil && len(members) != 1 {
+				err = fmt.Errorf("etcd has %d members", len(members))
+			}
+			return err
+		},
+	}
+}
+
+// nodesDeleted returns the step that deletes the Nodes of the former masters, with their pods. Services then stop
+// sending requests there, and new machines can join under these names. Only the survivor's own kubelet keeps its Node.
+func (r *recovering) nodesDeleted(needs ...plan.ID) resource.Step {
+	id := plan.NewID(plan.ClusterHost, "nodes", "of the former masters")
+	return once(id, plan.State{"Nodes": "deleted"}, needs, func(ctx context.Context, w resource.Env) error {
+		nodes, err := w.Cluster.NodeStates(ctx)
+		if err != nil {
+			return err
+		}
+		former := map[string]bool{r.survivor.Name: !identity.HasKubeletCert(r.in.Observed.Probes[r.survivor.Name])}
+		for name := range r.member.Lost { // an interrupted run may have left the pods of a deleted Node
+			former[name] = true
+		}
+		for _, n := range nodes {
+			if n.Name != r.survivor.Name {
+				former[n.Name] = n.Master
+			}
+		}
+		for name, is := range former {
+			if !is {
+				continue
+			}
+			// Reached skips the check for heartbeats: the API shows those from before the loss.
+			node := removal.Node{Machine: cluster.Machine{Name: name, Master: true}, Reached: true}
+			if err := removal.NodeDeleted(node).Apply(ctx, w, plan.Change{}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// finished returns the step that lets other commands change the cluster again.
+func (r *recovering) finished(needs ...plan.ID) resource.Step {
+	return once(plan.NewID(r.survivor.Name, "recovery", "finished"), plan.State{"recorded": "yes"}, needs, func(ctx context.Context, w resource.Env) error {
+		return r.write(ctx, w, false)
+	})
+}

@@ -1,0 +1,95 @@
+package recovery
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/listing"
+)
+
+func (r *recovering) warnf(format string, a ...any) {
+	r.p.Warnings = append(r.p.Warnings, fmt.Sprintf(format, a...))
+}
+
+// mostNamed is how many names a warning lists, except that of the pods that end.
+const mostNamed = 10
+
+// warn says what is lost, and what the operator has to do by hand.
+func (r *recovering) warn() {
+	if r.From == nil {
+		r.warnf("%s becomes the only member of etcd. Writes that had not reached it are lost, also if they were acknowledged: "+
+			"those of the last second before the loss or, if it was cut off or down earlier, all since then", r.survivor.Name)
+	} else {
+		r.warnOfBackup()
+	}
+	if names := r.running(); len(names) > 0 {
+		r.warnf("%s: stopped, with etcd's data kept. After `drover reset %s`, `drover apply` lets them join", strings.Join(names, ", "), strings.Join(names, " "))
+	}
+	var gone, out []string
+	for _, m := range r.seen.Gone {
+		gone = append(gone, m.Name)
+	}
+	if slices.Sort(gone); len(gone) > 0 {
+		harm := "serve the former cluster"
+		if len(r.in.Cluster.ServingBigIPs()) > 0 {
+			harm += ", and may change the BIG-IPs' pools"
+		}
+		r.warnf("keep the machines that were %s off, or wipe their disks: if they come back, they %s until `drover apply` stops them", strings.Join(slices.Compact(gone), ", "), harm)
+	}
+	if endpoint := r.in.Cluster.API.Endpoint; endpoint != "" {
+		for _, name := range slices.Sorted(maps.Keys(r.member.Lost)) {
+			out = append(out, fmt.Sprintf("%s (%s)", apiPort(r.member.Lost[name]), name))
+		}
+		r.warnf("drover does not manage the load balancer %s. Before you go on, take these out of it: %s. It must have only %s",
+			endpoint, strings.Join(out, ", "), apiPort(r.survivor.Address))
+	} else if missed := slices.Sorted(maps.Keys(r.in.Unreachable)); len(missed) > 0 {
+		r.warnf("the load balancers of %s keep the former masters: run `drover apply` when these hosts are back", listing.Short(missed, mostNamed))
+	}
+}
+
+// warnOfBackup names what the restore takes back.
+func (r *recovering) warnOfBackup() {
+	file, contents := r.From.file, r.From.contents
+	r.warnf("the cluster goes back to %s, on %s. Everything that was written since is lost, and what was deleted since comes back, such as rights that were taken away",
+		file.Manifest.Taken.UTC().Format(minute), r.survivor.Name)
+	kept := map[string]bool{}
+	for _, p := range contents.Pods {
+		kept[p.UID] = true
+	}
+	var joined, distrust []string
+	ca := pki.CAs()[0].Cert.Path
+	for _, node := range slices.Sorted(maps.Keys(r.seen.Pods)) {
+		var ending []string
+		for _, p := range r.seen.Pods[node] {
+			if !kept[p.UID] {
+				ending = append(ending, p.Namespace+"/"+p.Name)
+			}
+		}
+		if len(ending) > 0 {
+			r.warnf("on %s, these pods were made since the backup, and end: %s", node, strings.Join(ending, ", "))
+		}
+		if !slices.Contains(contents.Nodes, node) {
+			joined = append(joined, node)
+		}
+		if have := r.in.Observed.Probes[node].Files[ca].SHA256; have != "" && have != file.Keys.Digest(ca) {
+			distrust = append(distrust, node)
+		}
+	}
+	if unseen := slices.Sorted(maps.Keys(r.in.Unreachable)); len(unseen)+len(r.seen.PodErrs) > 0 {
+		unseen = slices.AppendSeq(unseen, maps.Keys(r.seen.PodErrs))
+		slices.Sort(unseen)
+		r.warnf("the pods on %s could not be listed: those that were made since the backup end, too", listing.Short(unseen, mostNamed))
+	}
+	if len(joined) > 0 {
+		r.warnf("the backup has no Node of %s: `drover apply` makes it again", listing.Short(joined, mostNamed))
+	}
+	if len(distrust) > 0 {
+		r.warnf("%s has another %s than the backup: if the CA was rotated since, such a host must be reset and join again", listing.Short(distrust, mostNamed), ca)
+	}
+	if len(contents.Unreadable) > 0 {
+		r.warnf("no key of the backup decrypts the Secrets %s: the API server does not become ready with them", listing.Short(contents.Unreadable, mostNamed))
+	}
+}
