@@ -43,8 +43,9 @@ const (
 	CodeWaiver             = "inventory-waiver" // unknown check or host, or the same waiver twice
 	CodeThreshold          = "inventory-threshold"
 	CodeDate               = "inventory-date"
-	CodeWait               = "inventory-wait" // wait is set for a BIG-IP that drover configures
-	CodePath               = "inventory-path" // a path on a host that is not absolute
+	CodeWait               = "inventory-wait"      // wait is set for a BIG-IP that drover configures
+	CodeRecipient          = "inventory-recipient" // a public key that backups cannot be encrypted for
+	CodePath               = "inventory-path"      // a path on a host that is not absolute
 	CodeURL                = "inventory-url"
 	CodeHostKey            = "inventory-host-key"
 	CodeTaint              = "inventory-taint"

@@ -70,6 +70,8 @@ type Etcd struct {
 	SnapshotEvery     Seconds  `json:"snapshot_every_seconds"`
 	SnapshotDirectory string   `json:"snapshot_directory,omitempty"` // absolute path on the masters; gets copies
 	SnapshotCommand   []string `json:"snapshot_command,omitempty"`   // program and arguments; gets the path of each snapshot
+	// BackupRecipients are public keys; see ParseRecipients. With them, the directory and the command get backups.
+	BackupRecipients []string `json:"backup_recipients,omitempty"`
 }
 
 // Containerd is the container runtime.

@@ -19,6 +19,7 @@ func decodeComponent(b *block, c *Cluster) {
 		b.version("version", &c.Etcd.Version)
 		b.args("extra_args", &c.Etcd.ExtraArgs)
 		decodeSnapshots(b, &c.Etcd)
+		decodeRecipients(b, &c.Etcd)
 	case containerdSpec.kind:
 		c.Containerd.Where = b.where
 		b.version("version", &c.Containerd.Version)

@@ -33,6 +33,8 @@ var etcdSpec = componentSpec("etcd", "The database of the cluster, on the master
 		help: "A directory on every master that snapshots are copied to. It must exist."},
 	attrSpec{name: "snapshot_command", example: `["/usr/local/bin/upload", "prod1"]`, unset: "none", restarts: "drover-controller",
 		help: "A program on every master, and its arguments. It runs as root, with the path of a new snapshot as its last argument."},
+	attrSpec{name: "backup_recipients", example: `["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINI45DD7cPvqyWHfHMSWZu7vQk/dusUVlo2YYnbB2snQ alice"]`, unset: "none", restarts: "drover-controller",
+		help: "The operators' public keys, of age or SSH, that backups are encrypted for. With them, the directory and the command get backups instead of snapshots."},
 )
 
 var runcSpec = componentSpec("runc", "The program that starts containers. Containers that run are left alone.", `"1.3.6"`, "")

@@ -35,6 +35,7 @@ type Controller struct {
 	SnapshotEvery       time.Duration // 0 means never
 	SnapshotDirectory   string
 	SnapshotCommand     []string
+	BackupRecipients    []string
 	CertificateLifetime time.Duration // 0 means the controller's default, a year
 	ExposeMetrics       bool          // it listens on all addresses
 }
@@ -47,6 +48,9 @@ func (c Controller) Files() ([]File, error) {
 	}
 	for _, word := range c.SnapshotCommand {
 		flags = append(flags, quote("--snapshot-command="+word))
+	}
+	for _, key := range c.BackupRecipients {
+		flags = append(flags, quote("--backup-recipient="+key))
 	}
 	if c.CertificateLifetime != 0 {
 		flags = append(flags, "--certificate-lifetime="+c.CertificateLifetime.String())

@@ -3,6 +3,7 @@ package labtest
 import (
 	"crypto/rand"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
@@ -20,7 +21,7 @@ const loopsMaster = "kube-master-1"
 // masterUnits are those that use a master's certificates.
 const masterUnits = "etcd kube-apiserver kube-controller-manager kube-scheduler kube-proxy"
 
-// The controller takes a snapshot when the newest is old, and delivers it outside its own sandbox.
+// The controller takes a snapshot when the newest is old, and delivers a backup of it outside its own sandbox.
 func TestSnapshotsByTheTimer(t *testing.T) {
 	c := shared(t)
 	const kept = "/var/lib/drover/etcd-snapshots"
@@ -28,21 +29,29 @@ func TestSnapshotsByTheTimer(t *testing.T) {
 	// The controller is stopped first: with its former settings, it would take the snapshot that is due and deliver nothing.
 	c.ssh(t, loopsMaster, "set -e; systemctl stop drover-controller; for d in /srv/backup "+kept+"; do mkdir -p $d; mount -t tmpfs -o size=1g,mode=700 tmpfs $d; done; touch "+kept+"/etcd-20200101T000000.000Z.db")
 	was, s := c.shape, c.shape
+	recipient, identity := operatorKey(t)
 	s.Snapshots = `snapshot_directory = "/srv/backup"
-snapshot_command = ["sh", "-c", "cp \"$0\" \"$HOME/handed 100%.db\""]`
+snapshot_command = ["sh", "-c", "cp \"$0\" \"$HOME/handed 100%.age\""]
+backup_recipients = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINI45DD7cPvqyWHfHMSWZu7vQk/dusUVlo2YYnbB2snQ alice", "` + recipient + `"]`
 	c.set(t, s)
 	defer func() {
 		c.set(t, was)
 		c.apply(t)
-		c.ssh(t, loopsMaster, "umount /srv/backup "+kept+" && rm -rf /srv/backup /root/handed*.db "+kept)
+		c.ssh(t, loopsMaster, "umount /srv/backup "+kept+" && rm -rf /srv/backup /root/handed*.age "+kept)
 	}()
 	c.apply(t)
 	c.awaitEvent(t, "EtcdSnapshotTaken")
 	c.ssh(t, loopsMaster, `set -ex; new=$(ls `+kept+`/etcd-* | tail -n 1)
 /opt/drover/etcd/current/etcdutl snapshot status "$new"
+new=${new##*/}; new=`+kept+`/backup/${new%.db}.tar.age
 cmp "$new" /srv/backup/`+c.Name+`-*/"${new##*/}"
-cmp "$new" "/root/handed 100%.db"
+cmp "$new" "/root/handed 100%.age"
 [ "$(stat -c %a /srv/backup/*/*)" = 600 ]`)
+	delivered, err := base64.StdEncoding.DecodeString(c.ssh(t, loopsMaster, "base64 -w0 /srv/backup/*/*"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.verifyBackup(t, privateFile(t, delivered), identity)
 	if r := c.drover(t, "status"); !strings.Contains(r.Stdout, " old: "+loopsMaster+":"+kept+"/etcd-") || strings.Contains(r.Stdout, "etcd-2020") {
 		t.Errorf("status does not show the new snapshot: %s", r)
 	}

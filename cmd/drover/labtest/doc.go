@@ -17,6 +17,7 @@
 //	kubelets get serving certificates without a run        TestKubeletsGetServingCertificates
 //	masters renew their certificates without a run         TestMastersRenewTheirCertificates
 //	snapshots of etcd are taken and delivered by a timer   TestSnapshotsByTheTimer
+//	a backup has the data and the keys, for its recipients TestBackup, TestSnapshotsByTheTimer
 //	API servers restart one at a time, without an outage   TestThreeMastersTwoNodes
 //	a second cluster or another cluster's host is refused  TestRefusals, TestThreeMastersTwoNodes
 //	unsupported changes are refused without side effects   TestRefusals

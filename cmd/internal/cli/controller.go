@@ -43,6 +43,7 @@ renews its own certificates. It reads no inventory.`,
 	c.Flags().DurationVar(&o.Snapshots.Every, "snapshot-every", o.Snapshots.Every, "`duration` between two snapshots of etcd; 0s for none")
 	c.Flags().StringVar(&o.Snapshots.Directory, "snapshot-directory", "", "`directory` that snapshots are copied to")
 	c.Flags().StringArrayVar(&o.Snapshots.Command, "snapshot-command", nil, "a `word` of the command that gets each snapshot; once for each word")
+	c.Flags().StringArrayVar(&o.Snapshots.Recipients, "backup-recipient", nil, "a public `key` that backups are encrypted for; they are delivered instead of snapshots")
 	return c
 }
 

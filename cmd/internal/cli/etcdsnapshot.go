@@ -27,8 +27,8 @@ takes a snapshot first.
 
 --out also copies it to a local file that only you can read. The file appears once it
 is complete and verified. It contains all data of the cluster. Secrets are encrypted
-with a key that only the masters have, so also back up
-/etc/kubernetes/encryption-config.yaml and /etc/kubernetes/pki.`,
+with a key that only the masters have, so a restore needs more: drover backup saves
+the cluster's keys too.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("out") && out == "" {

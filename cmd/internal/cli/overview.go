@@ -28,7 +28,7 @@ func sections() []section {
 		}},
 		{"Look at a cluster:", []string{"status", "check", "certs", "capacity", "bgp", "bigip", "facts", "history"}},
 		{"Change its hosts:", []string{"node", "upgrade", "reset"}},
-		{"Back up and recover:", []string{"etcd", "lock"}},
+		{"Back up and recover:", []string{"backup", "etcd", "lock"}},
 		{"Other commands:", []string{"help", "completion", "version"}},
 	}
 }

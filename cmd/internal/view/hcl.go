@@ -108,6 +108,7 @@ func (w writer) components(c *inventory.Cluster) {
 	b.set("snapshot_every", cmp.Or(duration(c.Etcd.SnapshotEvery), "0s")) // without it, the timer would be on
 	b.set("snapshot_directory", c.Etcd.SnapshotDirectory)
 	b.set("snapshot_command", c.Etcd.SnapshotCommand)
+	b.set("backup_recipients", c.Etcd.BackupRecipients)
 	b = w.block("containerd")
 	b.set("version", c.Containerd.Version)
 	b.set("systemd_cgroup", c.Containerd.SystemdCgroup)

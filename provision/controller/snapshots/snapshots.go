@@ -18,6 +18,8 @@ type Schedule struct {
 	Every     time.Duration // 0 means never
 	Directory string        // gets copies, if it is set
 	Command   []string      // is run with the path of each snapshot as its last argument, if it is set
+	// Recipients are public keys. With any, Directory and Command get backups that are encrypted for them.
+	Recipients []string
 }
 
 // New returns the loop.
@@ -31,6 +33,7 @@ func New(env loop.Env, s Schedule) loop.Loop {
 		if timer == nil {
 			// With the UID, a cluster never prunes the copies of an earlier one that had its name.
 			schedule := snapshot.Schedule{Every: s.Every, Directory: s.Directory, Cluster: fmt.Sprintf("%s-%.8s", m.Cluster, m.UID), Command: s.Command}
+			schedule.Pack = packCommand(s.Recipients)
 			master := local.Service{Host: local.Host(m.Host), Unit: "drover-snapshot.service", Parent: manifests.ControllerUnit, Dir: "/run/" + manifests.ControllerName}
 			timer = snapshot.NewTimer(schedule, master, started)
 		}
@@ -44,4 +47,16 @@ func New(env loop.Env, s Schedule) loop.Loop {
 		}
 		return err
 	})
+}
+
+// packCommand returns the command that makes a backup for the recipients, or nil if there are none.
+func packCommand(recipients []string) []string {
+	if len(recipients) == 0 {
+		return nil
+	}
+	command := []string{manifests.ControllerProgram, "backup", "pack"}
+	for _, key := range recipients {
+		command = append(command, "--recipient="+key)
+	}
+	return command
 }

@@ -55,7 +55,7 @@ func operator(t *testing.T) ([]age.Recipient, []string) {
 
 func backupOf(keys *trust.Bundle, db []byte) Backup {
 	taken := snapshot.Taken{Size: int64(len(db)), SHA256: fmt.Sprintf("%x", sha256.Sum256(db))}
-	return Backup{Manifest{Cluster: "lab", Taken: time.Unix(1e9, 0), Snapshot: taken}, keys, bytes.NewReader(db)}
+	return Backup{NewManifest("lab", keys, taken, time.Unix(1e9, 0), "v1"), keys, bytes.NewReader(db)}
 }
 
 func write(t *testing.T, b Backup, to []age.Recipient) string {

@@ -40,9 +40,14 @@ type Manifest struct {
 	Snapshot snapshot.Taken `json:"snapshot"`
 }
 
+// NewManifest describes a backup of a snapshot that was taken at a time, by a version of drover.
+func NewManifest(cluster string, keys *trust.Bundle, s snapshot.Taken, taken time.Time, drover string) Manifest {
+	return Manifest{Format: format, Cluster: cluster, UID: keys.UID(), Taken: taken.UTC(), Drover: drover, Snapshot: s}
+}
+
 // Backup is what is written to a file.
 type Backup struct {
-	Manifest Manifest // Write sets its Format and UID
+	Manifest Manifest
 	Keys     *trust.Bundle
 	Snapshot io.Reader // the bytes that Manifest.Snapshot describes
 }
@@ -70,7 +75,6 @@ func (b Backup) Write(ctx context.Context, path string, to []age.Recipient) erro
 
 func (b Backup) archive(ctx context.Context, out io.Writer) error {
 	m := b.Manifest
-	m.Format, m.UID, m.Taken = format, b.Keys.UID(), m.Taken.UTC()
 	archive := tar.NewWriter(out)
 	add := func(name string, size int64, content io.Reader) error {
 		if err := archive.WriteHeader(&tar.Header{Name: name, Size: size, Mode: 0o600, ModTime: m.Taken}); err != nil {

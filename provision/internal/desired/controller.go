@@ -22,7 +22,7 @@ func (b *builder) controller(h inventory.Host) error {
 	etcd := b.Cluster.Etcd
 	unit := manifests.Controller{
 		SnapshotEvery: etcd.SnapshotEvery.Duration(), SnapshotDirectory: etcd.SnapshotDirectory, SnapshotCommand: etcd.SnapshotCommand,
-		CertificateLifetime: b.shortLifetime(), ExposeMetrics: b.Cluster.ExposeMetrics,
+		BackupRecipients: etcd.BackupRecipients, CertificateLifetime: b.shortLifetime(), ExposeMetrics: b.Cluster.ExposeMetrics,
 	}
 	files, err := b.Rendered.all(unit, unit.Files)
 	if err != nil {

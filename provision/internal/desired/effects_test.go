@@ -36,6 +36,7 @@ var others = map[string]string{
 	"etcd.snapshot_every":               `"1h"`,
 	"etcd.snapshot_directory":           `"/mnt/backup"`,
 	"etcd.snapshot_command":             `["upload"]`,
+	"etcd.backup_recipients":            `["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINI45DD7cPvqyWHfHMSWZu7vQk/dusUVlo2YYnbB2snQ alice"]`,
 	"runc.version":                      `"1.3.5"`,
 	"cni.version":                       `"1.9.0"`,
 	"pause.version":                     `"3.10.2"`,

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -29,19 +30,8 @@ func Copy(ctx context.Context, master host.Reader, t Taken, to string) (err erro
 		}
 	}()
 	sum := sha256.New()
-	for at := int64(0); at < t.Size; {
-		part, err := readChunk(ctx, master, t.Path, at)
-		if err != nil {
-			return err
-		}
-		if len(part) == 0 || at+int64(len(part)) > t.Size {
-			return fmt.Errorf("%s: %s is not the %d bytes any more that were verified", t.Host, t.Path, t.Size)
-		}
-		sum.Write(part)
-		if _, err := out.Write(part); err != nil {
-			return err
-		}
-		at += int64(len(part))
+	if _, err := io.Copy(io.MultiWriter(sum, out), NewReader(ctx, master, t)); err != nil {
+		return err
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); got != t.SHA256 {
 		return fmt.Errorf("%s: the copy of %s has the digest %s, not %s", t.Host, t.Path, got, t.SHA256)
@@ -53,6 +43,39 @@ func Copy(ctx context.Context, master host.Reader, t Taken, to string) (err erro
 		return err
 	}
 	return os.Rename(out.Name(), to)
+}
+
+// NewReader returns a reader of the snapshot t on a master. It checks the size, and leaves the digest to the caller.
+func NewReader(ctx context.Context, master host.Reader, t Taken) io.Reader {
+	var at int64
+	return &chunks{next: func() ([]byte, error) {
+		if at == t.Size {
+			return nil, io.EOF
+		}
+		part, err := readChunk(ctx, master, t.Path, at)
+		if err != nil {
+			return nil, err
+		}
+		if at += int64(len(part)); len(part) == 0 || at > t.Size {
+			return nil, fmt.Errorf("%s: %s is not the %d bytes any more that were verified", t.Host, t.Path, t.Size)
+		}
+		return part, nil
+	}}
+}
+
+// chunks reads what next returns, one chunk after the other.
+type chunks struct {
+	next func() ([]byte, error)
+	rest []byte
+}
+
+func (c *chunks) Read(p []byte) (n int, err error) {
+	if len(c.rest) == 0 {
+		c.rest, err = c.next()
+	}
+	n = copy(p, c.rest)
+	c.rest = c.rest[n:]
+	return n, err
 }
 
 // readChunk reads up to chunkSize bytes of a file on the master, starting at the byte offset "at".

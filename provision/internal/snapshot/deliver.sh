@@ -25,10 +25,15 @@ avail=$(df --output=avail -k -- "$dir" | tail -n 1) || exit 74
 [ "$avail" -ge "$need" ] || die "there are $((avail)) KiB left for $dir, and a copy needs $need KiB: make room"
 
 cat -- "$from" >"$tmp" && sync -- "$tmp" || exit 74
-# The last 32 bytes are a digest of the others.
-want=$(tail -c 32 -- "$tmp" | od -An -v -tx1 | tr -d ' \n')
-have=$(head -c -32 -- "$tmp" | sha256sum)
-[ "${have%% *}" = "$want" ] || die "the copy is not what its digest says"
+case $name in
+*.db)
+	# The last 32 bytes are a digest of the others.
+	want=$(tail -c 32 -- "$tmp" | od -An -v -tx1 | tr -d ' \n')
+	have=$(head -c -32 -- "$tmp" | sha256sum)
+	[ "${have%% *}" = "$want" ] || die "the copy is not what its digest says"
+	;;
+*) cmp -s -- "$from" "$tmp" || die "the copy differs from the backup" ;;
+esac
 mv -T -- "$tmp" "$dir/$name" || exit 74
 #prune
 exit 0

@@ -1,4 +1,4 @@
 // Package snapshot takes etcd snapshots on a master, whose etcd member must be part of a quorum. Each snapshot
 // is verified before it is renamed into place, and only root can read it. Old snapshots are pruned. The data
-// leaves the master only through Copy, or where the operator has told a Timer to deliver it.
+// leaves the master only through Copy and NewReader, or where the operator has told a Timer to deliver it.
 package snapshot

@@ -36,6 +36,9 @@ type Schedule struct {
 	Directory, Cluster string
 	// Command, if set, is a program and its arguments. It gets the path of a snapshot as its last argument.
 	Command []string
+	// Pack, if set, is a program and its arguments. It gets the path of a snapshot, and that of a backup to make of it.
+	// Directory and Command then get the backup, and never the snapshot.
+	Pack []string
 }
 
 // Timer takes snapshots on the master that this process runs on. It is not safe for concurrent use.
@@ -46,6 +49,7 @@ type Timer struct {
 	started  time.Time
 	spare    int // percent of a disk
 	take     attempt
+	pack     attempt
 	copy     attempt
 	command  attempt
 }
@@ -90,6 +94,12 @@ func (t *Timer) Tick(ctx context.Context, now time.Time) (*Taken, error) {
 		return taken, errors.Join(errs...)
 	}
 	file := path.Join(t.layout.dir, name)
+	if len(t.schedule.Pack) > 0 {
+		if err := t.pack.try(name, now, func() error { return t.makeBackup(ctx, file) }); err != nil {
+			return taken, errors.Join(append(errs, err)...)
+		}
+		file = backupOf(file)
+	}
 	if t.schedule.Directory != "" {
 		errs = append(errs, t.copy.try(name, now, func() error { return t.copyToDirectory(ctx, file) }))
 	}

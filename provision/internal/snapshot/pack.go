@@ -1,0 +1,66 @@
+package snapshot
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/droverctl/drover/provision/host"
+)
+
+// BackupDir is where a master keeps the newest backup that its Timer has made.
+const BackupDir = Dir + "/" + backupSubdir
+
+const backupSubdir = "backup"
+
+// BackupSuffix ends the name of a backup's file.
+const BackupSuffix = ".tar.age"
+
+//go:embed pack.sh
+var packScript string
+
+//go:embed describe.sh
+var describeScript string
+
+// backupOf returns the path of the backup that has the snapshot in a file.
+func backupOf(file string) string {
+	return path.Join(path.Dir(file), backupSubdir, strings.TrimSuffix(path.Base(file), ".db")+BackupSuffix)
+}
+
+// makeBackup has Schedule.Pack write the backup of a snapshot, and then deletes the backup before it.
+func (t *Timer) makeBackup(ctx context.Context, file string) error {
+	_, err := t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: append([]string{
+		"sh", "-c", packScript, "drover-etcd-snapshot-pack", file, backupOf(file), strconv.Itoa(t.spare),
+	}, t.schedule.Pack...)})
+	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
+		err = errors.New(exit.Stderr)
+	}
+	if err != nil {
+		return fmt.Errorf("no backup was made of %s: %w", file, err)
+	}
+	return nil
+}
+
+// Describe verifies a snapshot that a master has kept. It returns what Take did, and the time that its name tells.
+func Describe(ctx context.Context, master Runner, file string) (Taken, time.Time, error) {
+	return describe(ctx, master, file, defaultLayout())
+}
+
+func describe(ctx context.Context, master Runner, file string, a layout) (Taken, time.Time, error) {
+	at, err := time.Parse(nameLayout, path.Base(file))
+	if err != nil {
+		return Taken{}, at, fmt.Errorf("%s has not the name of a snapshot: %w", file, err)
+	}
+	res, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: []string{"sh", "-c", describeScript, "drover-etcd-snapshot-describe", file, a.bin}})
+	if err != nil {
+		return Taken{}, at, fmt.Errorf("verifying %s: %w", file, err)
+	}
+	t, err := parse(string(res.Stdout))
+	t.Host, t.Path = master.Name(), file
+	return t, at, err
+}
