@@ -208,7 +208,7 @@ func TestDrift(t *testing.T) {
 			before := c.allTraces(t)
 			r := c.apply(t)
 			expectMoved(t, before, c.allTraces(t), d.repair)
-			if len(d.plan) > 0 && !strings.Contains(r.Stdout, fmt.Sprintf("done: %d changes", len(d.plan))) {
+			if len(d.plan) > 0 && !strings.Contains(r.Stdout, fmt.Sprintf("done: %d change", len(d.plan))) {
 				t.Errorf("it made other changes than it had planned: %s", r)
 			}
 			c.inSync(t)

@@ -141,7 +141,7 @@ func TestTheEndTellsWhatWasLeft(t *testing.T) {
 	}
 	const away = "left out: m3 could not be reached, and what it lacks is not known. Run it again when it is back.\n"
 	add("m1", "kubelet", report.Done, nil)
-	if d := cmp.Diff("done: 1 changes in 1m30s.\n"+away, show()); d != "" {
+	if d := cmp.Diff("done: 1 change in 1m30s.\n"+away, show()); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
 	add("m1", "etcd", report.Left, errors.New("too few"))

@@ -25,15 +25,15 @@ func (v View) Report(r report.Report) error {
 	case r.Stopped != nil && len(r.Outcomes) == 0:
 		return v.Line("nothing was done: " + v.inline(r.Stopped.Error()))
 	case count[report.Done] == len(r.Outcomes):
-		return v.Line(fmt.Sprintf("done: %d changes in %s.", len(r.Outcomes), took) + end)
+		return v.Line(fmt.Sprintf("done: %s in %s.", listing.Count(len(r.Outcomes), "change"), took) + end)
 	case r.Stopped != nil:
 		return v.Line(v.stopped(r, count, took) + end)
 	case failed == 0:
-		return v.Line(fmt.Sprintf("not all done: of %d changes %d are done, %d must not be done now, and %d that need them were left; %s.%s",
-			len(r.Outcomes), count[report.Done], count[report.Left], count[report.Skipped], took, deferredText(r)) + end)
+		return v.Line(fmt.Sprintf("not all done: of %s %d are done, %d must not be done now, and %d that need them were left; %s.%s",
+			listing.Count(len(r.Outcomes), "change"), count[report.Done], count[report.Left], count[report.Skipped], took, deferredText(r)) + end)
 	}
-	return v.Line(fmt.Sprintf("not done: of %d changes %d failed, and %d that need them were left; %s. Fix what failed and run it again: it goes on from here.",
-		len(r.Outcomes), failed, count[report.Skipped]+count[report.Left], took) + v.causes(r) + end)
+	return v.Line(fmt.Sprintf("not done: of %s %d failed, and %d that need them were left; %s. Fix what failed and run it again: it goes on from here.",
+		listing.Count(len(r.Outcomes), "change"), failed, count[report.Skipped]+count[report.Left], took) + v.causes(r) + end)
 }
 
 // maxFailures is how many failed or interrupted changes are repeated at the end of a run. maxFailureLines
@@ -83,8 +83,8 @@ const maxSkippedHosts = 10
 // by result.
 func (v View) stopped(r report.Report, count map[report.Kind]int, took time.Duration) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "stopped: of %d changes %d are done, %d were under way and cut off, %d failed, %d were left; %s.",
-		len(r.Outcomes), count[report.Done], count[report.Cut], count[report.Failed], count[report.Skipped]+count[report.Left], took)
+	fmt.Fprintf(&b, "stopped: of %s %d are done, %d were under way and cut off, %d failed, %d were left; %s.",
+		listing.Count(len(r.Outcomes), "change"), count[report.Done], count[report.Cut], count[report.Failed], count[report.Skipped]+count[report.Left], took)
 	left := map[string]int{}
 	var hosts, cut []string
 	for _, o := range r.Outcomes {
