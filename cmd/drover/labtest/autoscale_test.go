@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,14 +70,7 @@ func TestAutoscaleExample(t *testing.T) {
 
 // buildAdapter returns the path of prometheus-adapter. The first time, it compiles for some minutes.
 func buildAdapter(t *testing.T) string {
-	path := filepath.Join(labkit.WorkDir(), "prometheus-adapter")
-	build := labkit.Command(t.Context(), "go", "build", "-modfile=testdata/prometheus-adapter.mod", "-buildvcs=false", "-ldflags=-s -w",
-		"-o", path, "sigs.k8s.io/prometheus-adapter/cmd/adapter")
-	build.Dir, build.Env = "", append(build.Env, "CGO_ENABLED=0")
-	if r, err := labkit.Execute(build); err != nil || r.Code != 0 {
-		t.Fatal(r, err)
-	}
-	return path
+	return compile(t, "-modfile=testdata/prometheus-adapter.mod", "-buildvcs=false", "-ldflags=-s -w", "sigs.k8s.io/prometheus-adapter/cmd/adapter")
 }
 
 func readFile(t *testing.T, path string) string {
@@ -107,8 +99,10 @@ func (c *cluster) exposeMetrics(t *testing.T) {
 
 // monitor runs Prometheus and the adapter in a pod. The lab has no images of them, so the pod mounts them from its node.
 func (c *cluster) monitor(t *testing.T, adapter string) {
-	for _, path := range []string{prometheus, adapter, autoscaleExample + "prometheus.yml", autoscaleExample + "adapter.yml"} {
-		if r := c.RunIn(t, readFile(t, path), "ssh", "kube-node-1", asRoot("install -D /dev/stdin /opt/monitoring/"+filepath.Base(path))); r.Code != 0 {
+	for name, path := range map[string]string{
+		"prometheus": prometheus, "prometheus-adapter": adapter, "prometheus.yml": autoscaleExample + "prometheus.yml", "adapter.yml": autoscaleExample + "adapter.yml",
+	} {
+		if r := c.RunIn(t, readFile(t, path), "ssh", "kube-node-1", asRoot("install -D /dev/stdin /opt/monitoring/"+name)); r.Code != 0 {
 			t.Fatal(r)
 		}
 	}
