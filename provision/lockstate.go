@@ -45,7 +45,7 @@ func (c *Client) ConnectAll(ctx context.Context, s LockState) LockState {
 // RequireMaster returns an error unless ReadLock has connected to a master.
 func (c *Client) RequireMaster(s LockState) error {
 	if len(c.fleet.Names()) == 0 {
-		return fleet.WithUnreachable(s.unconnected, errors.New("no master could be reached"))
+		return fleet.WithUnreachable(s.unconnected, errors.New("no master could be reached: `drover status` says what to do"))
 	}
 	return nil
 }

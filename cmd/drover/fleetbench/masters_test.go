@@ -130,7 +130,7 @@ func TestNothingBeginsWhileEtcdIsSilent(t *testing.T) {
 	f.StopEtcd("kube-master-3")
 	before := dumps(f)
 	says(t, said(t, f, 69, "apply", "--auto-approve"), "nothing is begun on kube-master-2, as only etcd knows whether a member of that name lost its disk",
-		"fix: bring etcd's members back; until then, leave kube-master-2 out of the inventory")
+		"fix: bring etcd's members back, as `drover status` shows; until then, leave kube-master-2 out of the inventory")
 	if dumps(f) != before {
 		t.Error("something was changed")
 	}

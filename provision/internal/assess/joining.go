@@ -34,7 +34,7 @@ func (a *assessor) refuseReplaceWithoutCluster() error {
 func (a *assessor) requireReplacements() error {
 	for _, name := range a.Scope.Replaced {
 		if a.Unreachable[name] != nil {
-			return fmt.Errorf("the machine that is to take %s's place could not be reached", name)
+			return fmt.Errorf("the machine that is to take %s's place could not be reached: boot it; `drover facts` tries the login", name)
 		}
 	}
 	return nil
@@ -63,10 +63,10 @@ func (a *assessor) findJoiningMasters() error {
 	if err != nil {
 		err = fmt.Errorf("etcd's members are not agreed on, so none can be added or taken away: %w", err)
 		if len(replaced) > 0 {
-			return err
+			return fmt.Errorf("%w\n  fix: bring etcd's members back: `drover status` says how, and what to do if they are gone for good", err)
 		}
 		if empty := a.emptyMasters(); len(empty) > 0 {
-			return fmt.Errorf("nothing is begun on %s, as only etcd knows whether a member of that name lost its disk: %w\n  fix: bring etcd's members back; until then, leave %[1]s out of the inventory", strings.Join(empty, ", "), err)
+			return fmt.Errorf("nothing is begun on %s, as only etcd knows whether a member of that name lost its disk: %w\n  fix: bring etcd's members back, as `drover status` shows; until then, leave %[1]s out of the inventory", strings.Join(empty, ", "), err)
 		}
 		a.warnUnobserved(err.Error())
 		return nil
@@ -136,7 +136,8 @@ func (a *assessor) joiner(j cluster.Machine) (cluster.Machine, error) {
 func quorumRefusal(done, name string, s etcd.Status, err error) error {
 	fix := fmt.Sprintf("bring back the members that do not answer; then it can be %s", done)
 	if s.Quorum().Voters == 1 {
-		fix = "its data is nowhere else: bring its machine back, or restore a backup with `drover etcd recover --from FILE`; a cluster of three masters can do without one of them"
+		fix = "its data is nowhere else: bring its machine back; a cluster of three masters can do without one of them. " +
+			"If it is gone for good, `drover etcd recover --from FILE` restores a backup"
 	}
 	return s.CannotLose(name, done, err, fix)
 }

@@ -64,7 +64,7 @@ func waitForReplicas(ctx context.Context, check func(context.Context) error) err
 		return nil
 	case needed != nil && (late || errors.Is(err, needed)):
 		// Return only the reason, without the waiting time.
-		return fmt.Errorf("%w; repair the replicas that do not answer, then apply again", needed)
+		return fmt.Errorf("%w; repair the replicas that do not answer, then apply again; `drover status` says how", needed)
 	}
 	return err
 }

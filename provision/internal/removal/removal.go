@@ -322,7 +322,7 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 					}
 					switch {
 					case state.Exists() && state.Finalizers != "":
-						return fmt.Errorf("the Node is being deleted, but its finalizers block that: %s", state.Finalizers)
+						return fmt.Errorf("the Node is being deleted, but its finalizers block that: %s; `kubectl edit node %s` removes those whose controller is gone", state.Finalizers, name)
 					case state.Exists():
 						return errors.New("the Node still exists")
 					}

@@ -60,7 +60,7 @@ func take(ctx context.Context, access *cluster.Client, reached func(string) (hos
 	if err != nil {
 		return snapshot.Taken{}, err
 	}
-	errs := []error{errors.New("no master could take a snapshot of etcd")}
+	errs := []error{errors.New("no master could take a snapshot of etcd (`drover status` shows etcd, `drover facts` the free room on disks)")}
 	for _, name := range masters {
 		master, err := reached(name)
 		if err != nil {

@@ -50,7 +50,7 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 		f5, listed := in.Cluster.BigIP(name)
 		switch {
 		case !listed:
-			return nil, fmt.Errorf("the inventory has no bigip %q", name)
+			return nil, fmt.Errorf("the inventory has no bigip %q: `drover inventory show` lists them", name)
 		case slices.Contains(o.BigIPs[:i], name):
 			continue
 		case !in.Observed.API.Peers[name].Differs:
@@ -62,7 +62,7 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is configured manually. When the run asks for it, and not before, %s. The run waits %s for that",
 				name, steps.ByHand(f5), f5.Wait.Duration()))
 		case in.Unreachable[name] != nil:
-			return nil, fmt.Errorf("no password is changed while %s cannot be reached", name)
+			return nil, fmt.Errorf("no password is changed while %s cannot be reached: `drover bgp status` says why", name)
 		default:
 			if err := steps.Configured(f5, in.Observed.Probes[name]); err != nil {
 				return nil, err

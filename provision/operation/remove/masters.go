@@ -78,7 +78,8 @@ func (r *removing) checkMasters() error {
 	all := strings.Join(names, ", ")
 	status, members := r.in.Observed.Etcd.Status, r.in.Observed.Etcd.Members
 	if err := r.in.Observed.Etcd.Disputed; err != nil {
-		return fmt.Errorf("%s cannot be removed: no quorum of etcd confirms its member list: %w", all, err)
+		return fmt.Errorf("%s cannot be removed: no quorum of etcd confirms its member list: %w\n"+
+			"  fix: bring etcd's members back: `drover status` says how, and what to do if they are gone for good", all, err)
 	}
 	for i := range r.p.Leaving {
 		if n := &r.p.Leaving[i]; n.Master {

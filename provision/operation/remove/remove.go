@@ -237,7 +237,7 @@ func (r *removing) hostOf(m cluster.Machine) (h inventory.Host, listed bool) {
 }
 
 func unknownAddress(name string) error {
-	return fmt.Errorf("%s: neither the inventory nor the cluster knows its address", name)
+	return fmt.Errorf("%s: neither the inventory nor the cluster knows its address: write its block into the inventory, and run `drover node remove %[1]s` again", name)
 }
 
 // recordConnection records whether the machine of a node is connected and, if so, what drover may have installed

@@ -26,11 +26,11 @@ func (r *resetting) workloads() diag.Problems {
 		for i, w := range api.Workloads {
 			names[i] = w.String()
 		}
-		p = diag.Problem{Summary: "workloads still run there: " + strings.Join(names, ", "), Fix: "move or delete them first"}
+		p = diag.Problem{Summary: "workloads still run there: " + strings.Join(names, ", "), Fix: "move or delete them first; `drover node drain` moves those of a node"}
 	case api.WorkloadsErr != nil && len(busy) > 0:
 		p = diag.Problem{
 			Summary: fmt.Sprintf("the API does not answer and the pods on %s cannot be identified, so workloads may run there", strings.Join(busy, ", ")),
-			Fix:     "repair the API first",
+			Fix:     "repair the API first: `drover status` says how",
 		}
 	default:
 		return nil
@@ -87,7 +87,8 @@ func (r *resetting) remainingEtcd() (string, error) {
 		return "", fmt.Errorf("not reset: etcd would lose its quorum: now %s; without %s, %s. "+
 			"Reset fewer masters at once, or the whole cluster (`drover reset`)", before, all, after)
 	case state.Etcd.Disputed != nil: // no quorum has confirmed the member list
-		return "", fmt.Errorf("not reset: whether etcd would keep its quorum without %s is not known: %w", all, state.Etcd.Disputed)
+		return "", fmt.Errorf("not reset: whether etcd would keep its quorum without %s is not known: %w\n"+
+			"  fix: `drover status` says how to mend etcd", all, state.Etcd.Disputed)
 	}
 	leaves := map[uint64]bool{}
 	for i := range r.masters {

@@ -44,7 +44,8 @@ func checkPreconditions(in operation.Input) error {
 	for _, h := range in.Cluster.Hosts() {
 		switch unreachable := in.Unreachable[h.Name] != nil; {
 		case unreachable && h.Role == inventory.RoleMaster:
-			return fmt.Errorf("nothing is upgraded while the master %s cannot be reached", h.Name)
+			return fmt.Errorf("nothing is upgraded while the master %s cannot be reached\n"+
+				"  fix: bring it back; if it is gone for good, `drover node replace %[1]s`", h.Name)
 		// The host lacks this cluster's membership file, or the API lists no Node for it.
 		case !unreachable && !versions.IsMember(in.Cluster, in.Observed.Probes[h.Name]), in.Observed.API.NodesErr == nil && in.Observed.Node(h.Name).Name == "":
 			return fmt.Errorf("%s is not part of the cluster yet: run `drover apply` first, then upgrade", h.Name)
