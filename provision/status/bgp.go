@@ -85,32 +85,47 @@ func (e *BGPEnd) Up() bool { return e != nil && e.State == string(bgp.Establishe
 // Up reports whether the session is established at the host, and at the BIG-IP if that was read.
 func (s BGPSession) Up() bool { return s.AtHost.Up() && (s.AtBigIP == nil || s.AtBigIP.Up()) }
 
-// Problems returns one line for each problem.
-func (b BGPStatus) Problems() []string {
-	var out []string
+// Problems returns one line for each problem, without its fix.
+func (b BGPStatus) Problems() (lines []string) {
+	for _, p := range b.problems() {
+		lines = append(lines, p.text)
+	}
+	return lines
+}
+
+func (b BGPStatus) problems() (ps problems) {
+	const bothEnds = "`drover bgp status` shows both ends"
 	for _, f5 := range b.BigIPs {
-		if f5.Manage == inventory.ManageSSH && !f5.Verified {
-			out = append(out, fmt.Sprintf("%s: it could not be read: %s", f5.Name, f5.Why))
+		configure := "`drover apply` configures the BIG-IP"
+		if f5.Manage != inventory.ManageSSH {
+			configure = fmt.Sprintf("`drover bgp render %s` prints what to enter on the BIG-IP", f5.Name)
+		} else if !f5.Verified {
+			ps.adopt(harmRoutes, "check its power, network and the SSH login; `drover bgp status` tries again", f5.Name+": it could not be read: "+f5.Why)
 		}
 		for _, s := range f5.Sessions {
 			switch {
 			case s.Why == hostUnreachable: // reported once, not for each BIG-IP
 			case s.AtHost == nil:
-				out = append(out, fmt.Sprintf("%s: its session with %s is not known: %s", s.Host, f5.Name, s.Why))
+				ps.add(harmRoutes, "see that calico-node runs there: `kubectl -n kube-system get pods -o wide`", "%s: its session with %s is not known: %s", s.Host, f5.Name, s.Why)
 			case !s.AtHost.Up():
-				out = append(out, fmt.Sprintf("%s: its session with %s is %s", s.Host, f5.Name, strings.TrimSuffix(s.AtHost.State+", "+s.AtHost.Reason, ", ")))
+				ps.add(harmRoutes, configure+"; open TCP 179 between them; "+bothEnds,
+					"%s: its session with %s is %s", s.Host, f5.Name, strings.TrimSuffix(s.AtHost.State+", "+s.AtHost.Reason, ", "))
 			}
 		}
 		for _, f := range f5.Findings {
-			out = append(out, strings.TrimPrefix(f.Host+": ", ": ")+f5.Name+": "+f.Text)
+			fix := "mend the hosts and their sessions first; " + bothEnds
+			if kind := bgp.Kind(f.Kind); kind == bgp.NoSession || kind == bgp.WrongAS {
+				fix = configure
+			}
+			ps.adopt(harmRoutes, fix, strings.TrimPrefix(f.Host+": ", ": ")+f5.Name+": "+f.Text)
 		}
 	}
 	for _, m := range b.Mesh {
 		if len(m.Down) > 0 {
-			out = append(out, fmt.Sprintf("%s: sessions with other hosts are down: %s", m.Host, strings.Join(m.Down, ", ")))
+			ps.add(harmRoutes, "open TCP 179 between them; "+bothEnds, "%s: sessions with other hosts are down: %s", m.Host, strings.Join(m.Down, ", "))
 		}
 	}
-	return out
+	return ps
 }
 
 // BGP reads every session from both ends. An end that cannot be read is reported as unknown.

@@ -42,7 +42,7 @@ type Observation struct {
 func (o *Observation) Status(ctx context.Context) Status {
 	out := Status{
 		SchemaVersion: 1, Cluster: o.Cluster.Name, Standing: cmp.Or(string(o.State.Phase), "unknown"),
-		Refusals: refusals(o.Refusals), Strangers: []string{}, Problems: []string{},
+		Refusals: refusals(o.Refusals), Strangers: []string{},
 	}
 	nodes, err := o.nodeStates()
 	out.API = Health{OK: err == nil, Text: "ready"}
@@ -51,9 +51,11 @@ func (o *Observation) Status(ctx context.Context) Status {
 	}
 	var network map[string]string
 	var unreached map[string][]string
+	var unserved problems
 	var asked sync.WaitGroup // runs in parallel with the queries below
 	if err == nil {
 		asked.Go(func() { network = o.networkTrouble(ctx) })
+		asked.Go(func() { unserved = o.unservedProblems(ctx) })
 	}
 	asked.Go(func() {
 		unreached = o.unreachedAPIs(ctx)
@@ -77,8 +79,8 @@ func (o *Observation) Status(ctx context.Context) Status {
 		out.Hosts[i].Node.CertificateRequests = requests[h.Name]
 		out.Hosts[i].Network, out.Hosts[i].UnreachedAPIs = network[h.Name], unreached[h.Name]
 	}
-	out.Inventory, out.running = o.differences(ctx), o.runningProblems()
-	out.Problems = append(out.Problems, out.findProblems()...)
+	out.Inventory, out.running = o.differences(ctx), append(o.runningProblems(), unserved...)
+	out.Problems = out.findProblems().lines()
 	return out
 }
 
@@ -220,7 +222,7 @@ func (o *Observation) certificates(hostname string) []Expiry {
 }
 
 func (o *Observation) expiry(name string, d pki.Description) Expiry {
-	return Expiry{Name: name, NotAfter: d.NotAfter.UTC(), DaysLeft: int(d.NotAfter.Sub(o.Source.Now()) / (24 * time.Hour))}
+	return Expiry{Name: name, NotAfter: d.NotAfter.UTC(), DaysLeft: int(d.NotAfter.Sub(o.Source.Now()) / (24 * time.Hour)), ended: !d.NotAfter.After(o.Source.Now())}
 }
 
 // authorities returns the expiry of the cluster's CAs. It is empty if no master was found that holds them.
@@ -255,12 +257,13 @@ func (o *Observation) etcdStatus(ctx context.Context) EtcdStatus {
 	if err := status.Err(); err != nil {
 		out.Health = Health{Text: err.Error()}
 	}
-	out.Quorum = status.Quorum().String()
+	out.Quorum, out.noQuorum = status.Quorum().String(), !status.Quorum().Has()
 	for _, m := range status.Members {
 		if m.Leader {
 			out.Leader = m.String()
 		}
-		out.Members = append(out.Members, EtcdMember{Name: m.String(), Version: m.Version, Learner: m.Learner, DBBytes: m.DBSize, Trouble: m.Trouble()})
+		out.Members = append(out.Members, EtcdMember{Name: m.String(), Version: m.Version, Learner: m.Learner, DBBytes: m.DBSize, Trouble: m.Trouble(), silent: m.Err != nil})
+		out.alarmed = out.alarmed || len(m.Alarms) > 0
 	}
 	return out
 }

@@ -20,6 +20,9 @@ import (
 // This file diagnoses network problems for `drover status`: calico-node pods that are not ready, and hosts that
 // cannot connect to an API server.
 
+// seeLog precedes the command in HostStatus.Network.
+const seeLog = "; see its log: "
+
 // networkTrouble returns, by node, why its calico-node pod is not ready. It skips nodes without a kubelet heartbeat,
 // whose pod status is outdated.
 func (o *Observation) networkTrouble(ctx context.Context) map[string]string {
@@ -38,7 +41,7 @@ func (o *Observation) networkTrouble(ctx context.Context) map[string]string {
 		}
 		out[p.Node] = set.Name + " " + p.Why
 		if p.Container != "" {
-			out[p.Node] += fmt.Sprintf("; see its log: `kubectl -n %s logs %s -c %s`", p.Namespace, p.Name, p.Container)
+			out[p.Node] += seeLog + fmt.Sprintf("`kubectl -n %s logs %s -c %s`", p.Namespace, p.Name, p.Container)
 		}
 	}
 	return out
@@ -95,21 +98,20 @@ func (o *Observation) unreachedAPIs(ctx context.Context) map[string][]string {
 
 // blockingRules describes firewall rules that block the API port. It checks only the first few hosts, as most have
 // the same rules.
-func (o *Observation) blockingRules(ctx context.Context, unreached map[string][]string) []string {
+func (o *Observation) blockingRules(ctx context.Context, unreached map[string][]string) (ps problems) {
 	const most = 3
 	hosts := slices.Sorted(maps.Keys(unreached))
-	var out []string
 	for _, name := range hosts[:min(len(hosts), most)] {
 		for _, r := range evidence.OutgoingRules(ctx, o.Source.Fleet.Reader(name), manifests.APIServerPort) {
-			out = append(out, fmt.Sprintf("%s: its firewall has the rule `%s`: there, `sudo nft delete rule %s handle %s` removes it until it is set again",
-				name, r.Text, r.Chain, r.Handle))
+			ps.add(harmHost, fmt.Sprintf("there, `sudo nft delete rule %s handle %s` removes it until it is set again", r.Chain, r.Handle),
+				"%s: its firewall has the rule `%s`", name, r.Text)
 		}
 	}
-	return out
+	return ps
 }
 
 // unreachedProblems returns one line for each group of hosts that cannot reach the same API servers.
-func (s Status) unreachedProblems() []string {
+func (s Status) unreachedProblems() (ps problems) {
 	var order []string
 	hosts := map[string][]string{}
 	for _, h := range s.Hosts {
@@ -122,12 +124,12 @@ func (s Status) unreachedProblems() []string {
 		}
 		hosts[masters] = append(hosts[masters], h.Name)
 	}
-	var out []string
 	for _, masters := range order {
-		out = append(out, fmt.Sprintf("%s: no connection to the API server of %s: a firewall or a missing route blocks TCP %d, there or on the way",
-			listing.Short(hosts[masters], maxCauses), masters, manifests.APIServerPort))
+		ps.add(harmHost, "open that port; `sudo nft list ruleset` shows the rules of a host",
+			"%s: no connection to the API server of %s: a firewall or a missing route blocks TCP %d, there or on the way",
+			listing.Short(hosts[masters], maxCauses), masters, manifests.APIServerPort)
 	}
-	return append(out, s.rules...)
+	return append(ps, s.rules...)
 }
 
 // waitsForPeer reports whether a host's BIRD (Calico's BGP daemon) has a session that is down, which can fail

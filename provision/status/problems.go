@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/assess"
 )
@@ -74,114 +75,149 @@ func (s Status) causes() []Pending {
 	return out
 }
 
-// missingNode is the message for a host that has not joined or was removed.
-const missingNode = "%s: the inventory names it, and the cluster has no such node: `drover apply` has it join; " +
-	"if it was removed, delete its block from the inventory"
+// The problem of a host that has not joined or was removed.
+const (
+	missingNode    = "%s: the inventory names it, and the cluster has no such node"
+	missingNodeFix = "`drover apply` has it join; if it was removed, delete its block from the inventory"
+)
 
-// findProblems lists all problems: causes first, then their effects, then units that were never started.
-func (s Status) findProblems() []string {
-	var out []string
+// findProblems returns all problems, each with its harm and its fix.
+func (s Status) findProblems() (ps problems) {
 	for _, r := range s.Refusals { // the reasons why `drover apply` would refuse to run
-		out = append(out, r.Text)
+		ps.adopt(harmRefused, "drover changes nothing until this is mended: see `drover help recovery`", r.Text)
 	}
 	if s.Standing == "new" { // the cluster has not been bootstrapped
-		return append(out, fmt.Sprintf("there is no cluster %q yet: `drover apply` makes it", s.Cluster))
+		ps.add(harmDrift, "`drover apply` makes it", "there is no cluster %q yet", s.Cluster)
+		return ps
 	}
-	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	ps = append(ps, s.controlProblems()...)
 	for _, h := range s.Hosts {
 		if s.API.OK && h.Node.Why == NoNode && !h.isNew() {
-			add(missingNode, h.Name)
+			ps.add(harmHost, missingNodeFix, missingNode, h.Name)
 		}
 	}
-	causes := s.causes()
+	causes, troubled := s.causes(), s.Troubled()
 	for _, p := range causes {
-		add("%s: %s differs from the inventory: %s: `drover apply` fixes it", p.ID.Host(), p.ID.What(), p.Reason)
+		rank := harmDrift
+		if slices.Contains(troubled, p.ID.Host()) { // it may be the cause
+			rank = harmHost
+		}
+		ps.add(rank, "`drover apply`", "%s: %s differs from the inventory: %s", p.ID.Host(), p.ID.What(), p.Reason)
 	}
-	out = slices.Concat(out, s.running, s.unreachedProblems())
+	ps = slices.Concat(ps, s.running, s.unreachedProblems())
 	for _, h := range s.Hosts {
-		if h.Unreachable != "" {
-			add("%s: it is unreachable: %s", h.Name, h.Unreachable)
-			continue
-		}
-		if s.isRefused(h.Name) || h.isBare() && h.Node.Why == NoNode { // already reported
-			continue
-		}
-		if h.isBare() && !h.isNew() {
-			add("%s: it has no component of the cluster: `drover apply` installs them", h.Name)
-			continue
-		}
-		for _, c := range h.Components {
-			switch {
-			case c.Unstarted: // reported below
-			case !c.Up() && c.Why != "":
-				add("%s: %s is %s; %s", h.Name, c.Unit, c.State, c.Why)
-			case !c.Up():
-				add("%s: %s is %s", h.Name, c.Unit, c.State)
-			case c.Version == "" && c.Unit == "" && !h.isNew():
-				add("%s: %s is absent", h.Name, c.Name)
-			}
-		}
-		if h.isNew() {
-			continue
-		}
-		if s.networkFails(h) {
-			add("%s: %s", h.Name, h.Network)
-		}
-		for _, c := range h.Certificates {
-			switch {
-			case c.Why != "":
-				add("%s: the certificate %s is %s", h.Name, c.Name, c.Why)
-			case c.EndsIn != "":
-				add("%s: the certificate %s ends in %s: `drover apply` renews it", h.Name, c.Name, c.EndsIn)
-			}
-		}
+		ps = append(ps, s.hostProblems(h)...)
 	}
 	for _, ca := range s.Authorities {
-		if ca.Why != "" {
-			add("%s", ca.Why)
+		switch {
+		case ca.Why != "" && ca.ended:
+			ps.add(harmAPI, "check the clocks; `drover help recovery` shows how to replace a CA", "%s", ca.Why)
+		case ca.Why != "":
+			ps.add(harmLater, "`drover help recovery` shows how to replace a CA", "%s", ca.Why)
 		}
-	}
-	if !s.Etcd.OK && s.Etcd.Text != assess.ErrNoKeys.Error() { // missing CA keys are reported in s.Refusals
-		add("etcd: %s", strings.TrimPrefix(s.Etcd.Text, "etcd: "))
-	}
-	if !s.API.OK && s.API.Text != assess.ErrNoKeys.Error() {
-		add("API: %s", s.API.Text)
 	}
 	for _, h := range s.Hosts {
 		if s.API.OK && !h.Node.Ready && h.Node.Why != NoNode && !h.isNew() {
-			add("%s: the node %s", h.Name, h.Node.Why)
+			ps.add(harmHost, fmt.Sprintf("mend the host's other problems first; `kubectl describe node %s` says more", h.Name), "%s: the node %s", h.Name, h.Node.Why)
 		}
 	}
-	for _, name := range s.Strangers {
-		add("%s: it is a node of the cluster, but not in the inventory: `drover node remove %[1]s` removes it", name)
+	return slices.Concat(ps, s.sessions().problems(), s.driftProblems(len(causes)))
+}
+
+// hostProblems returns the problems of a host's components and certificates.
+func (s Status) hostProblems(h HostStatus) (ps problems) {
+	switch {
+	case h.Unreachable != "":
+		fix := fmt.Sprintf("check its power, network and sshd; if it is gone for good, `drover node replace %s`", h.Name)
+		if h.Role == inventory.RoleMaster { // what helps depends on etcd's quorum
+			fix = "check its power, network and sshd; if it is gone for good, see `drover help recovery`"
+		}
+		ps.adopt(harmHost, fix, h.Name+": it is unreachable: "+h.Unreachable)
+		return ps
+	case s.isRefused(h.Name) || h.isBare() && h.Node.Why == NoNode: // already reported
+		return nil
+	case h.isBare() && !h.isNew():
+		ps.add(harmHost, "`drover apply` installs them", "%s: it has no component of the cluster", h.Name)
+		return ps
 	}
-	out = append(out, s.sessions().Problems()...)
+	for _, c := range h.Components {
+		start := fmt.Sprintf("`drover apply` starts it; if it stops again, `journalctl -u %s` there says why", c.Unit)
+		switch {
+		case c.Unstarted: // see driftProblems
+		case !c.Up() && c.Why != "":
+			ps.add(harmHost, start, "%s: %s is %s; %s", h.Name, c.Unit, c.State, c.Why)
+		case !c.Up():
+			ps.add(harmHost, start, "%s: %s is %s", h.Name, c.Unit, c.State)
+		case c.Version == "" && c.Unit == "" && !h.isNew():
+			ps.add(harmHost, "`drover apply` installs it", "%s: %s is absent", h.Name, c.Name)
+		}
+	}
+	if h.isNew() {
+		return ps
+	}
+	if s.networkFails(h) {
+		why, log, has := strings.Cut(h.Network, seeLog)
+		if !has {
+			log = "`kubectl -n kube-system describe pods -l k8s-app=calico-node`"
+		}
+		ps.add(harmHost, "remove the cause that "+log+" shows", "%s: %s", h.Name, why)
+	}
+	for _, c := range h.Certificates {
+		switch {
+		case c.Why != "":
+			ps.add(harmHost, "`drover apply` issues it anew", "%s: the certificate %s is %s", h.Name, c.Name, c.Why)
+		case c.ended:
+			ps.add(harmHost, "`drover apply` renews it", "%s: the certificate %s has expired", h.Name, c.Name)
+		case c.EndsIn != "":
+			ps.add(harmLater, "`drover apply` renews it", "%s: the certificate %s ends in %s", h.Name, c.Name, c.EndsIn)
+		}
+	}
+	return ps
+}
+
+// driftProblems returns what the inventory asks for and the cluster lacks. listed is the number of differences that
+// have a problem of their own.
+func (s Status) driftProblems(listed int) (ps problems) {
+	for _, name := range s.Strangers {
+		ps.add(harmDrift, fmt.Sprintf("add it there, or `drover node remove %s` removes it", name), "%s: it is a node of the cluster, but not in the inventory", name)
+	}
 	for _, h := range s.Hosts {
 		switch units := h.unstarted(); {
 		case len(units) == 0 || s.isRefused(h.Name):
 		case s.API.OK && h.Node.Why == NoNode && h.isNew():
-			add(missingNode, h.Name)
+			ps.add(harmDrift, missingNodeFix, missingNode, h.Name)
 		default:
-			add("%s: not started yet: %s: `drover apply` goes on from there", h.Name, strings.Join(units, ", "))
+			ps.add(harmDrift, "`drover apply` goes on from there", "%s: not started yet: %s", h.Name, strings.Join(units, ", "))
 		}
 	}
 	switch {
 	case s.Inventory.Why == assess.ErrNoKeys.Error():
 	case s.Inventory.Why != "":
-		add("inventory: what differs from it is not known: %s", s.Inventory.Why)
-	case len(s.Inventory.Pending)+s.Inventory.Unseen > len(causes):
+		ps.adopt(harmDrift, "mend that, then `drover plan` shows it", "inventory: what differs from it is not known: "+s.Inventory.Why)
+	case len(s.Inventory.Pending)+s.Inventory.Unseen > listed:
 		unseen := ""
 		if s.Inventory.Unseen > 0 {
 			unseen = fmt.Sprintf(", and %d cannot be seen", s.Inventory.Unseen)
 		}
-		when := ""
-		if len(s.Refusals) > 0 { // `drover plan` would refuse to run, too
-			when = ", once the first problems above are fixed"
+		fix := "`drover plan --full` shows them, and `drover apply` mends them"
+		if len(s.Refusals) > 0 || !s.API.OK { // `drover plan` would refuse to run, or not see all
+			fix = "`drover plan --full` shows them, once the first problems above are fixed"
 		}
-		add("inventory: %d of %d resources differ from it%s: `drover plan --full` shows them%s",
-			len(s.Inventory.Pending), s.Inventory.Things, unseen, when)
+		ps.add(harmDrift, fix, "inventory: %d of %d resources differ from it%s", len(s.Inventory.Pending), s.Inventory.Things, unseen)
 	}
-	return out
+	return ps
+}
+
+// Troubled returns the reachable hosts that do not do their work, in the inventory's order. A BGP session that is down
+// does not count, because it is down at the healthy end too.
+func (s Status) Troubled() (names []string) {
+	for _, h := range s.Hosts {
+		stopped := slices.ContainsFunc(h.Components, func(c Component) bool { return !c.Up() && !c.Unstarted })
+		if h.Unreachable == "" && (stopped || s.API.OK && !h.Node.Ready || h.Network != "" || len(h.UnreachedAPIs) > 0) {
+			names = append(names, h.Name)
+		}
+	}
+	return names
 }
 
 // sessions returns the BGP status without hosts that have a more basic problem, so that their peers do not each

@@ -1,9 +1,11 @@
 package status
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
+	"github.com/droverctl/drover/provision/internal/evidence"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/listing"
@@ -11,7 +13,7 @@ import (
 
 // runningProblems lists what is wrong although the units are active: the settings of others, then other programs and
 // missing rules. Hosts with the same problem share a line.
-func (o *Observation) runningProblems() []string {
+func (o *Observation) runningProblems() (ps problems) {
 	var order []string
 	hosts := map[string][]string{}
 	add := func(host, text string) {
@@ -23,18 +25,47 @@ func (o *Observation) runningProblems() []string {
 	for _, r := range o.Wanted.Resources {
 		if u, ok := r.(resource.Unit); ok {
 			if flaw := resource.Flaw(u, o.State.Probes[u.Host]); flaw != "" {
-				add(u.Host, fmt.Sprintf("%s is active, but %s: `drover apply` restarts it", u.Name, flaw))
+				add(u.Host, fmt.Sprintf("%s is active, but %s", u.Name, flaw))
 			}
 		}
 	}
 	for _, h := range o.Cluster.Hosts() {
 		if o.State.Probes[h.Name].Running.Calico == facts.RulesMissing {
-			add(h.Name, "Calico's rules are gone from the kernel: `drover apply` brings them back")
+			add(h.Name, "Calico's rules are gone from the kernel")
 		}
 	}
-	out := slices.Clone(o.Faults)
-	for _, text := range order {
-		out = append(out, listing.Short(hosts[text], maxCauses)+": "+text)
+	for _, fault := range o.Faults {
+		rank := harmHost
+		if slices.Contains(o.Outages, fault) {
+			rank = harmClients
+		} else if slices.Contains(o.Risks, fault) {
+			rank = harmLater
+		}
+		ps.adopt(rank, "see `drover help drift`", fault)
 	}
-	return out
+	for _, text := range order {
+		ps.add(harmHost, "`drover apply`", "%s: %s", listing.Short(hosts[text], maxCauses), text)
+	}
+	return ps
+}
+
+// unservedProblems names the Services of type LoadBalancer that have no ready pod. `drover check` does not, because
+// `drover apply` cannot mend that.
+func (o *Observation) unservedProblems(ctx context.Context) (ps problems) {
+	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
+	defer cancel()
+	found := o.State.API.Balancing.WithPods(ctx, o.State.Access)
+	if found.PodsErr != nil {
+		ps.add(harmLater, "`drover bigip services` shows the pools", "whether the Services of type LoadBalancer have pods is not known: %v", found.PodsErr)
+	}
+	var names []string
+	empty := found.Empty(o.Source.Now())
+	for _, key := range empty {
+		names = append(names, key.String())
+	}
+	if len(empty) > 0 {
+		ps.add(harmClients, fmt.Sprintf("start its pods, or correct its selector: see `kubectl -n %s describe service %s`", empty[0].Namespace, empty[0].Name),
+			"Service %s: no pod is ready, so the BIG-IPs have nowhere to send its requests", listing.Short(names, maxCauses))
+	}
+	return ps
 }

@@ -25,11 +25,11 @@ type Status struct {
 	Refusals []Refusal `json:"refusals"`
 	// Strangers are nodes of the cluster that the inventory does not name.
 	Strangers []string `json:"strangers"`
-	// Problems is empty if the cluster is healthy.
+	// Problems is empty if the cluster is healthy. The worst comes first, and each has its fix: see FixMark.
 	Problems []string `json:"problems"`
 
-	rules   []string // descriptions of firewall rules that block the API port
-	running []string // what is wrong although the units are active
+	rules   problems // firewall rules that block the API port
+	running problems // what is wrong although the units are active
 }
 
 // HostStatus is the health of one host of the inventory.
@@ -68,6 +68,8 @@ type Expiry struct {
 	Why      string    `json:"why,omitempty"` // what is wrong with it
 	// EndsIn is the time that a host's certificate has left, such as "29 days". It is empty until apply would renew it.
 	EndsIn string `json:"-"`
+
+	ended bool
 }
 
 // NoNode is the NodeStatus.Why of a host that has not joined or was removed.
@@ -96,6 +98,8 @@ type EtcdStatus struct {
 	Members []EtcdMember `json:"members"`
 	// Snapshot is the newest snapshot on the masters that were reached, or nil.
 	Snapshot *EtcdSnapshot `json:"snapshot,omitempty"`
+
+	noQuorum, alarmed bool // both are false if the members could not be listed
 }
 
 // EtcdSnapshot is a snapshot of etcd that a master keeps.
@@ -113,6 +117,8 @@ type EtcdMember struct {
 	Learner bool   `json:"learner,omitempty"`
 	DBBytes int64  `json:"db_bytes,omitempty"`
 	Trouble string `json:"trouble,omitempty"` // why the member is unhealthy
+
+	silent bool // it does not answer
 }
 
 // Differences are what `drover apply` would change to make the cluster match the inventory.

@@ -54,7 +54,7 @@ func TestJudge(t *testing.T) {
 	}{
 		"well": {func(*Status) {}, nil},
 		"new": {func(s *Status) { s.Standing, s.API.OK = "new", false },
-			[]string{"there is no cluster \"prod1\" yet: `drover apply` makes it"}},
+			[]string{"there is no cluster \"prod1\" yet"}},
 		"a host away": {func(s *Status) {
 			s.Hosts[0] = HostStatus{Name: "n", Unreachable: "timeout", Node: NodeStatus{Ready: true}}
 			s.BGP.BigIPs[0].Sessions[0] = BGPSession{Host: "n", Why: hostUnreachable}
@@ -62,7 +62,7 @@ func TestJudge(t *testing.T) {
 		"a unit failed":    {func(s *Status) { s.Hosts[0].Components[1].State = "failed" }, []string{"n: drover-haproxy.service is failed"}},
 		"a binary missing": {func(s *Status) { s.Hosts[0].Components[0].Version = "" }, []string{"n: runc is absent"}},
 		"a certificate near its end": {func(s *Status) { s.Hosts[0].Certificates[0].EndsIn = "29 days" },
-			[]string{"n: the certificate kube-proxy ends in 29 days: `drover apply` renews it"}},
+			[]string{"n: the certificate kube-proxy ends in 29 days"}},
 		"a certificate missing": {func(s *Status) { s.Hosts[0].Certificates[0].Why = "absent" }, []string{"n: the certificate kube-proxy is absent"}},
 		"an authority":          {func(s *Status) { s.Authorities = []Expiry{{Name: "ca", Why: "the CA ends"}} }, []string{"the CA ends"}},
 		"a node":                {func(s *Status) { s.Hosts[0].Node = NodeStatus{Why: "is not Ready: x"} }, []string{"n: the node is not Ready: x"}},
@@ -70,28 +70,28 @@ func TestJudge(t *testing.T) {
 			s.API, s.Hosts[0].Node = Health{Text: "refused"}, NodeStatus{Why: "not known"}
 		}, []string{"API: refused"}},
 		"etcd":       {func(s *Status) { s.Etcd.Health = Health{Text: "etcd: 1 of 3"} }, []string{"etcd: 1 of 3"}},
-		"a stranger": {func(s *Status) { s.Strangers = []string{"old"} }, []string{"old: it is a node of the cluster, but not in the inventory: `drover node remove old` removes it"}},
+		"a stranger": {func(s *Status) { s.Strangers = []string{"old"} }, []string{"old: it is a node of the cluster, but not in the inventory"}},
 		"a difference": {func(s *Status) {
 			s.Inventory = Differences{Things: 9, Pending: []Pending{{plan.ID("n/file:/y"), plan.Update, "content differs"}}}
 		},
-			[]string{"n: file:/y differs from the inventory: content differs: `drover apply` fixes it"}},
+			[]string{"n: file:/y differs from the inventory: content differs"}},
 		"a difference, and what follows from it": {func(s *Status) {
 			s.Hosts[0].Components[1].State, s.Hosts[0].Components[1].Why = "failed", "the journal says: no"
 			s.Inventory = Differences{Things: 9, Pending: []Pending{{plan.ID("n/unit:u"), plan.Restart, "reads file:/y"}, {plan.ID("n/file:/y"), plan.Update, "content differs"}}}
 		},
 			[]string{
-				"n: file:/y differs from the inventory: content differs: `drover apply` fixes it",
+				"n: file:/y differs from the inventory: content differs",
 				"n: drover-haproxy.service is failed; the journal says: no",
-				"inventory: 2 of 9 resources differ from it: `drover plan --full` shows them",
+				"inventory: 2 of 9 resources differ from it",
 			}},
 		"many differences": {func(s *Status) {
 			s.Inventory = Differences{Things: 9, Pending: slices.Repeat([]Pending{{ID: plan.ID("n/file:/y")}}, maxCauses+1)}
 		},
-			[]string{"inventory: 6 of 9 resources differ from it: `drover plan --full` shows them"}},
+			[]string{"inventory: 6 of 9 resources differ from it"}},
 		"a host that was reset": {func(s *Status) {
 			s.Hosts[0].Components = []Component{{Name: "runc"}, {Name: "drover-haproxy", Unit: "drover-haproxy.service", State: "absent"}}
 			s.Hosts[0].Certificates[0].Why = "absent"
-		}, []string{"n: it has no component of the cluster: `drover apply` installs them"}},
+		}, []string{"n: it has no component of the cluster"}},
 		"another machine": {func(s *Status) {
 			s.Refusals = []Refusal{{Host: "n", Text: "n is another machine\nfix: replace it"}}
 			s.Hosts[0].Components = []Component{{Name: "runc"}, {Name: "drover-haproxy", Unit: "drover-haproxy.service", State: "absent"}}
@@ -105,7 +105,7 @@ func TestJudge(t *testing.T) {
 			s.Hosts[0] = HostStatus{Name: "n", Components: []Component{{Name: "runc"}}, Node: NodeStatus{Why: NoNode}}
 			s.BGP.BigIPs[0].Sessions[0] = BGPSession{Host: "n", Why: "no BIRD"}
 			s.BGP.Mesh = []MeshStatus{{Host: "m", Want: 1, Down: []string{"n: none"}}, {Host: "n", Want: 1, Down: []string{"m: none"}}}
-		}, []string{"n: the inventory names it, and the cluster has no such node: `drover apply` has it join; if it was removed, delete its block from the inventory"}},
+		}, []string{"n: the inventory names it, and the cluster has no such node"}},
 		"calico-node does not run, so its host has no session": {func(s *Status) {
 			s.Hosts[0].Network = "calico-node is not Ready: container calico-node CrashLoopBackOff"
 			s.Hosts[0].Certificates[0].EndsIn, s.Hosts[0].Node = "24 hours", NodeStatus{Why: "is not Ready: no network"}
@@ -115,8 +115,8 @@ func TestJudge(t *testing.T) {
 			s.BGP.Mesh = []MeshStatus{{Host: "m", Want: 1, Down: []string{"n: Connect"}}, {Host: "n", Why: "no BIRD"}}
 		}, []string{
 			"n: calico-node is not Ready: container calico-node CrashLoopBackOff",
-			"n: the certificate kube-proxy ends in 24 hours: `drover apply` renews it",
 			"n: the node is not Ready: no network",
+			"n: the certificate kube-proxy ends in 24 hours",
 		}},
 		"API servers that a host does not reach, and what follows from it": {func(s *Status) {
 			s.Hosts[0].UnreachedAPIs, s.Hosts[0].Node = []string{"m1", "m2"}, NodeStatus{Why: "is not Ready: silent"}
@@ -147,7 +147,7 @@ func TestJudge(t *testing.T) {
 			s.BGP.BigIPs[0].Findings = []BGPFinding{{"no-route", "n", "no route"}}
 		}, []string{
 			"o: kubelet.service is failed", "o: the node is not Ready: x", "n: f5-a: no route",
-			"n: not started yet: kube-proxy.service, x.service: `drover apply` goes on from there",
+			"n: not started yet: kube-proxy.service, x.service",
 		}},
 		"new hosts": {func(s *Status) {
 			lacking := func(name, why string) HostStatus {
@@ -167,11 +167,11 @@ func TestJudge(t *testing.T) {
 				{plan.ID("a/file:/y"), plan.Create, ""}, {plan.ID("n/file:/y"), plan.Update, "content differs"},
 			}}
 		}, []string{
-			"n: file:/y differs from the inventory: content differs: `drover apply` fixes it",
 			"a: containerd.service is failed", "b: containerd.service is failed",
-			"a: not started yet: kubelet.service: `drover apply` goes on from there",
+			"n: file:/y differs from the inventory: content differs",
+			"a: not started yet: kubelet.service",
 			fmt.Sprintf(missingNode, "b"),
-			"inventory: 2 of 9 resources differ from it: `drover plan --full` shows them",
+			"inventory: 2 of 9 resources differ from it",
 		}},
 		"differences unknown": {func(s *Status) { s.Inventory.Why = "refused" }, []string{"inventory: what differs from it is not known: refused"}},
 		"a BIG-IP that cannot be read": {func(s *Status) {
@@ -187,7 +187,7 @@ func TestJudge(t *testing.T) {
 	} {
 		s := well()
 		c.change(&s)
-		if d := cmp.Diff(c.want, s.findProblems()); d != "" {
+		if d := cmp.Diff(c.want, checked(t, s)); d != "" {
 			t.Errorf("%s (-want +got):\n%s", name, d)
 		}
 	}
@@ -205,7 +205,7 @@ func TestStatusOfWhatWasNotTold(t *testing.T) {
 	if d := cmp.Diff([]Component{{Name: "kube-proxy", Unit: "kube-proxy.service", State: "absent"}, {Name: "kubelet", Unit: "kubelet.service", State: "unknown"}}, s.components("n")); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
-	if d := cmp.Diff([]Expiry{{Name: "kube-proxy", Why: "unreadable"}}, s.certificates("n")); d != "" {
+	if d := cmp.Diff([]Expiry{{Name: "kube-proxy", Why: "unreadable"}}, s.certificates("n"), cmp.AllowUnexported(Expiry{})); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
 }

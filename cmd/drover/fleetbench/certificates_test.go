@@ -46,7 +46,7 @@ func TestCertificateLifetime(t *testing.T) {
 
 	rewrite(t, f, `"12m"`, `"8760h"`)
 	says(t, said(t, f, 2, "check"), "certificate:apiserver", "within 30 days")
-	if out := said(t, f, 2, "status"); !strings.Contains(out, " minutes: `drover apply` renews it") {
+	if out := said(t, f, 2, "status"); !strings.Contains(out, " minutes\n    fix: `drover apply` renews it") {
 		t.Error(out)
 	}
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
 // serving returns a cluster with two nodes, and a BIG-IP that has a services block.
@@ -64,6 +66,12 @@ func TestServicesFromTheOperatorsSide(t *testing.T) {
 	f, f5 := serving(t)
 	f5.Serve("old", "192.0.2.10", time.Now().AddDate(-1, 0, 0))
 	f5.Serve("new", "192.0.2.11", time.Now())
+	t.Run("status names a Service without pods", func(t *testing.T) {
+		for _, h := range f.Hosts {
+			h.Machine.HandleScript("# drover bird", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
+		}
+		says(t, said(t, f, 2, "status"), "not well\n  Service web/", "web/old", ": no pod is ready")
+	})
 	t.Run("capacity", func(t *testing.T) {
 		says(t, said(t, f, 0, "capacity"), "addresses for Services: 8 of 10 left; they run out in 240 days, at 1 new Service in 30 days")
 		says(t, said(t, f, 0, "capacity", "-o", "json"), `"left": 8`, `"days_left": 240`)

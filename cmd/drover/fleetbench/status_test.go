@@ -37,8 +37,8 @@ func TestStatusShowsWhatItCanSee(t *testing.T) {
 				delete(s.Files, "/var/lib/drover/started/kube-scheduler.service.drover")
 			})
 		}, 2, append(rows, "not well\n  kube-node-1: calico-node is not Ready: container c CrashLoopBackOff, "+
-			"last ended with exit code 1: Error; see its log: `kubectl -n kube-system logs calico-node-x -c c`\n"+
-			"  kube-master-1: not started yet: kube-scheduler.service: `drover apply`"), "is inactive"},
+			"last ended with exit code 1: Error\n    fix: remove the cause that `kubectl -n kube-system logs calico-node-x -c c` shows\n"+
+			"  kube-master-1: not started yet: kube-scheduler.service\n    fix: `drover apply`"), "is inactive"},
 		{"a master that lost its disk", func() { f.Replace("kube-master-2") }, 2, append(rows,
 			"not well\n  kube-master-2 belongs to no cluster, but etcd has a member of that name\n",
 			"use `drover node replace kube-master-2`", "\nkube-master-2  master  Ready  0 of ", "\netcd          2 of 3 members"), "drover apply"},
@@ -48,7 +48,8 @@ func TestStatusShowsWhatItCanSee(t *testing.T) {
 		{"no quorum, and a master that lost its disk", func() {
 			f.Replace("kube-master-2")
 			f.StopEtcd("kube-master-3")
-		}, 2, append(rows, "kube-master-2 belongs to no cluster, but etcd has a member of that name"), "nothing is begun"},
+		}, 2, append(rows, "not well\n  etcd has lost its quorum", "fix: start etcd on kube-master-3",
+			"kube-master-2 belongs to no cluster, but etcd has a member of that name"), "nothing is begun"},
 		{"no keys", func() {
 			for _, h := range f.Hosts {
 				h.Machine.Edit(func(s *hosttest.State) { delete(s.Files, "/etc/kubernetes/pki/ca.key") })
@@ -64,6 +65,7 @@ func TestStatusShowsWhatItCanSee(t *testing.T) {
 				f.PowerOff(name)
 			}
 		}, 69, []string{"\nkube-master-1  master  not known  UNREACHABLE", "\nkube-node-1    node    not known  ",
+			"not well\n  no master is left", "`drover etcd recover --from FILE`",
 			"the cluster \"fleet\" exists according to kube-node-1, but its masters cannot be asked"}, "API: "},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -3,6 +3,8 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -17,11 +19,11 @@ func statusCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show how the cluster is: components, certificates, etcd, nodes, BGP, differences",
-		Long: `status reports the health of every host, etcd, the API and the readable BIG-IPs. What
-it cannot read is shown as not known. Where apply would refuse to run, for example
-because a different machine has a member's name, status gives the fix and still shows
-the rest. It changes nothing. Exit code 0: healthy; 2: there are problems; 69: a host
-is unreachable.`,
+		Long: `status begins with what is wrong, the worst first, each with its fix. Then it reports the
+health of every host, etcd, the API and the readable BIG-IPs. What it cannot read is
+shown as not known. It also works without a quorum, and where apply would refuse to run.
+It changes nothing. Exit code 0: healthy; 2: there are problems; 69: a host is
+unreachable.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return inspect(c.Context(), a, true, func(o *status.Observation) (bool, error) {
@@ -50,6 +52,9 @@ func inspect(ctx context.Context, a *app, health bool, show func(*status.Observa
 	defer client.Close()
 	o, err := client.Inspect(ctx)
 	progress.Close()
+	if errors.As(err, new(*provision.UnreachedMastersError)) { // no host answers
+		return fmt.Errorf("%w\n  fix: %s", err, status.NoMasterFix)
+	}
 	if err != nil {
 		return err
 	}

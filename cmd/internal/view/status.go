@@ -26,12 +26,12 @@ func (v View) Status(s status.Status, f Format) error {
 	} else {
 		fmt.Fprintf(&b, "cluster %s: %s\n", s.Cluster, listing.Count(len(s.Problems), "problem"))
 	}
+	problems(&b, fixesBelow(s.Problems))
 	if s.Standing != "new" { // "new" means that no cluster exists on the hosts yet
 		hosts(&b, s)
 		components(&b, s.Hosts)
 		summaries(&b, s)
 	}
-	problems(&b, s.Problems)
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 
@@ -297,6 +297,17 @@ func differences(d status.Differences) string {
 		words = append(words, fmt.Sprintf("%d that cannot be seen", d.Unseen))
 	}
 	return fmt.Sprintf("%s; %d of %d resources match", strings.Join(words, ", "), d.Things-len(d.Pending)-d.Unseen, d.Things)
+}
+
+// fixesBelow moves the fix of each problem to a line of its own.
+func fixesBelow(problems []string) []string {
+	out := slices.Clone(problems)
+	for n, p := range out {
+		if i := strings.LastIndex(p, status.FixMark); i >= 0 {
+			out[n] = p[:i] + "\nfix: " + p[i+len(status.FixMark):]
+		}
+	}
+	return out
 }
 
 // problems lists the problems, up to a limit.

@@ -31,6 +31,8 @@ type Result struct {
 	Unseen   []string // the warnings about parts of the cluster that could not be observed
 	Waiting  []string // the warnings about a pending upgrade or change of a BGP password
 	Faults   []string // the warnings about settings of others that harm the cluster, each with its fix
+	// Outages are those of Faults that clients of the BIG-IPs notice now. Risks are those that only take a protection away.
+	Outages, Risks []string
 
 	// Refusals are the reasons why drover would not change the cluster. They and CannotPlan are set only with
 	// Request.Inspect; otherwise they are returned as errors.

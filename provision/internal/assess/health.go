@@ -30,8 +30,9 @@ func (a *assessor) findHealthFaults(now time.Time) {
 		faults = append(faults, "etcd raises NOSPACE, so nothing in the cluster can be changed; fix: make room and disarm the alarm, as `drover help trouble` shows")
 	}
 	waiting := WaitingKubelets(a.State, now)
-	faults = slices.Concat(faults, requestFaults(a.Result, waiting, now), logsFaults(a.State, waiting, now), a.bigIPFaults(),
-		exclusionFaults(a.Result), snapshotFaults(a.Result, now), a.State.API.Balancing.Faults(a.Cluster, now))
+	a.Outages = append(a.bigIPFaults(), a.State.API.Balancing.Faults(a.Cluster, now)...)
+	a.Risks = append(exclusionFaults(a.Result), snapshotFaults(a.Result, now)...)
+	faults = slices.Concat(faults, requestFaults(a.Result, waiting, now), logsFaults(a.State, waiting, now), a.Outages, a.Risks)
 	a.Faults, a.Warnings = append(a.Faults, faults...), append(a.Warnings, faults...)
 }
 

@@ -78,6 +78,9 @@ type Found struct {
 	// Unusable has the controller's reason, by the name of each BIG-IP that it could not read when it last said so. The
 	// name with lbconfig.SyncSuffix has the reason why its group is not synced.
 	Unusable map[string]string
+	// Pods has the names of each Service's ready pods. It is nil unless WithPods has read it; PodsErr says why it could not.
+	Pods    map[types.NamespacedName][]string
+	PodsErr error
 }
 
 // Find reads the API. For an inventory without a services block it only reads the Secret, which the controller

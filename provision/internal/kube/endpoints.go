@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 
+	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 )
 
 // Endpoints counts the endpoints of a Service: those on a node, ready or not, and the ready ones on other nodes.
@@ -26,4 +28,28 @@ func (c *Client) Endpoints(ctx context.Context, namespace, service, node string)
 		}
 	}
 	return local, elsewhere, nil
+}
+
+// ReadyPods returns the names of the ready pods of each Service that has any. An endpoint that is no pod has the name "".
+// Headless Services are left out.
+func (c *Client) ReadyPods(ctx context.Context) (map[types.NamespacedName][]string, error) {
+	all, err := listAll[discoveryv1.EndpointSlice](ctx, metav1.ListOptions{LabelSelector: "!" + corev1.IsHeadlessService},
+		c.typed.DiscoveryV1().EndpointSlices(metav1.NamespaceAll).List)
+	if err != nil {
+		return nil, fmt.Errorf("list the endpoints of Services: %w", err)
+	}
+	pods := map[types.NamespacedName][]string{}
+	for _, slice := range all {
+		service := types.NamespacedName{Namespace: slice.Namespace, Name: slice.Labels[discoveryv1.LabelServiceName]}
+		for _, e := range slice.Endpoints {
+			var pod string
+			if e.TargetRef != nil && e.TargetRef.Kind == "Pod" {
+				pod = e.TargetRef.Name
+			}
+			if e.Conditions.Ready == nil || *e.Conditions.Ready {
+				pods[service] = append(pods[service], pod)
+			}
+		}
+	}
+	return pods, nil
 }

@@ -1,0 +1,63 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+)
+
+// harm ranks a problem. The worst has the lowest value, and is listed first.
+type harm int
+
+const (
+	harmQuorum  harm = iota + 1 // etcd has no quorum, or no master is left
+	harmAPI                     // nothing in the cluster can be changed
+	harmRefused                 // `drover apply` refuses to run, and so mends none of the problems below
+	harmClients                 // requests through the BIG-IPs fail
+	harmMember                  // etcd works, but is closer to the loss of its quorum
+	harmHost                    // a host does not do its work
+	harmRoutes                  // a BGP session or a route is missing; other routes may serve
+	harmLater                   // all works now, but that ends, or a protection is missing
+	harmDrift                   // the cluster is not as the inventory says
+)
+
+// FixMark separates what is wrong from what to do, in each of Status.Problems. A problem of several lines may have a
+// line that begins with "fix: " instead.
+const FixMark = "; fix: "
+
+// problem is one thing that is wrong, and what to do about it.
+type problem struct {
+	harm harm
+	text string
+	fix  string // empty if text has it
+}
+
+// problems collects problems. Among those of the same harm, add causes before their effects.
+type problems []problem
+
+func (ps *problems) add(h harm, fix, format string, args ...any) {
+	*ps = append(*ps, problem{h, fmt.Sprintf(format, args...), fix})
+}
+
+var ownFix = regexp.MustCompile(`(?m)(; |^ *)fix: `)
+
+// adopt adds a message of another package. fix is used unless the message has its own.
+func (ps *problems) adopt(h harm, fix, message string) {
+	if ownFix.MatchString(message) {
+		fix = ""
+	}
+	*ps = append(*ps, problem{h, message, fix})
+}
+
+// lines returns each problem with its fix, the worst first. It is not nil.
+func (ps problems) lines() []string {
+	out := []string{}
+	for _, p := range slices.SortedStableFunc(slices.Values(ps), func(a, b problem) int { return cmp.Compare(a.harm, b.harm) }) {
+		if p.fix != "" {
+			p.text += FixMark + p.fix
+		}
+		out = append(out, p.text)
+	}
+	return out
+}

@@ -1,0 +1,119 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/etcd"
+)
+
+// This file finds the problems of etcd and the API. A recovery can lose data, so it is named only if too few masters
+// are left for a quorum, and only after the advice to bring the others back.
+
+// NoMasterFix is what to do if no master of a cluster answers.
+const NoMasterFix = "bring a master back first: check power, network and SSH. Only if all are gone for good, " +
+	"`drover etcd recover --from FILE` restores a backup on new machines"
+
+// isGone reports whether a host is unreachable, or has lost all that drover installed.
+func (h HostStatus) isGone() bool { return h.Unreachable != "" || h.isBare() }
+
+// controlProblems returns the problems of etcd and the API.
+func (s Status) controlProblems() (ps problems) {
+	masters, gone := s.masters()
+	// Without a master, only the nodes show that there was a cluster.
+	if len(masters) > 0 && len(gone) == len(masters) && s.Standing != "beginning" && slices.ContainsFunc(s.Hosts, func(h HostStatus) bool { return !h.isGone() }) {
+		ps.add(harmQuorum, NoMasterFix, "no master is left: %s: unreachable, or without the cluster's data", strings.Join(gone, ", "))
+		return ps
+	}
+	apiFix := "`drover apply` starts what has stopped; if that fails, `journalctl -u kube-apiserver` on the masters says why"
+	if !s.Etcd.OK && s.Etcd.Text != assess.ErrNoKeys.Error() { // missing CA keys are reported in s.Refusals
+		ps = append(ps, s.etcdProblem())
+		if ps[0].harm == harmQuorum {
+			apiFix = "mend etcd first, then run `drover apply`"
+		}
+	}
+	if !s.API.OK && s.API.Text != assess.ErrNoKeys.Error() {
+		ps.add(harmAPI, apiFix, "API: %s", s.API.Text)
+	}
+	return ps
+}
+
+// masters returns the names of the inventory's masters, and those of them that are gone.
+func (s Status) masters() (all, gone []string) {
+	for _, h := range s.Hosts {
+		if h.Role != inventory.RoleMaster {
+			continue
+		}
+		if all = append(all, h.Name); h.isGone() {
+			gone = append(gone, h.Name)
+		}
+	}
+	return all, gone
+}
+
+// silentVoters counts etcd's voting members, and names those that do not answer: lost if their hosts are gone or not
+// in the inventory, and otherwise stopped. If no member told the list, the inventory's masters stand in for it.
+func (s Status) silentVoters() (voters int, lost, stopped []string) {
+	masters, gone := s.masters()
+	members := s.Etcd.Members
+	if len(members) == 0 {
+		for _, name := range masters {
+			members = append(members, EtcdMember{Name: name, silent: true})
+		}
+	}
+	for _, m := range members {
+		if m.Learner {
+			continue
+		}
+		voters++
+		switch {
+		case !m.silent:
+		case slices.Contains(gone, m.Name) || !slices.Contains(masters, m.Name):
+			lost = append(lost, m.Name)
+		case !s.isRefused(m.Name): // the refusal has its fix, and etcd must not be started on a host of another cluster
+			stopped = append(stopped, m.Name)
+		}
+	}
+	return voters, lost, stopped
+}
+
+// etcdProblem describes an etcd that is not healthy.
+func (s Status) etcdProblem() problem {
+	text := strings.TrimPrefix(s.Etcd.Text, "etcd: ")
+	voters, lost, stopped := s.silentVoters()
+	listed := len(s.Etcd.Members) > 0
+	const seeJournal = "`journalctl -u etcd` on the masters says more"
+	var steps []string
+	if len(stopped) > 0 {
+		steps = append(steps, fmt.Sprintf("start etcd on %s if it has stopped: `drover apply`, or there `sudo systemctl start etcd`", strings.Join(stopped, ", ")))
+	}
+	if len(lost) > 0 {
+		steps = append(steps, "bring back "+strings.Join(lost, ", "))
+	}
+	switch {
+	case !listed && s.API.OK: // the API needs a quorum
+		return problem{harmMember, "etcd: " + text, seeJournal}
+	case listed && !s.Etcd.noQuorum && s.Etcd.alarmed:
+		return problem{harmAPI, "etcd: " + text, "`drover help trouble` shows how to end an alarm"}
+	case listed && !s.Etcd.noQuorum:
+		if len(lost) > 0 {
+			steps = append(steps, fmt.Sprintf("for a machine that is gone for good, `drover node replace %s`", lost[0]))
+		}
+		return problem{harmMember, "etcd: " + text, strings.Join(append(steps, "restart no other master meanwhile", seeJournal), "; ")}
+	case listed:
+		text = "etcd has lost its quorum, so nothing in the cluster can be changed: " + text
+	default:
+		text = "etcd answers on no master: " + text
+	}
+	switch {
+	case len(lost) > 0 && !(etcd.Quorum{Voters: voters, Answers: voters - len(lost)}).Has():
+		return problem{harmQuorum, text, fmt.Sprintf("%s first: that loses nothing. Only if they are gone for good, `drover etcd recover --lost %s` goes on without them",
+			strings.Join(steps, "; "), strings.Join(lost, " "))}
+	case len(stopped) == 0 && len(s.Refusals) == 0: // enough members run, but they elect no leader
+		steps = append(steps, "open TCP 2380 between the masters")
+	}
+	return problem{harmQuorum, text, strings.Join(append(steps, seeJournal), "; ")}
+}
