@@ -2,8 +2,10 @@ package balancing
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/droverctl/drover/provision/internal/cluster"
@@ -31,6 +33,21 @@ func (f Found) podsOf(s Service) []string {
 func (f Found) Empty(now time.Time) (keys []ltm.Key) {
 	for _, s := range f.Services {
 		if f.Pods != nil && len(f.podsOf(s)) == 0 && s.Deleted.IsZero() && now.Sub(s.Created) >= patience {
+			keys = append(keys, s.Key)
+		}
+	}
+	return keys
+}
+
+// Losing returns the Services that have ready pods, all of which are among the evicted.
+func (f Found) Losing(evicted []corev1.Pod) (keys []ltm.Key) {
+	goes := map[types.NamespacedName]bool{}
+	for i := range evicted {
+		goes[types.NamespacedName{Namespace: evicted[i].Namespace, Name: evicted[i].Name}] = true
+	}
+	for _, s := range f.Services {
+		stays := func(pod string) bool { return !goes[types.NamespacedName{Namespace: s.Key.Namespace, Name: pod}] }
+		if pods := f.podsOf(s); len(pods) > 0 && !slices.ContainsFunc(pods, stays) {
 			keys = append(keys, s.Key)
 		}
 	}

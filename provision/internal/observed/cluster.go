@@ -46,6 +46,9 @@ func (c *collector) askCluster(ctx context.Context) {
 	// Listing all pods is skipped if the caller is about to collect again with more hosts (Widens).
 	if c.want.Workloads && (c.want.Widens == nil || !c.want.Widens(c.State)) {
 		c.API.Load, c.API.LoadErr = c.State.Access.Load(ctx)
+		if len(c.Cluster.ServingBigIPs()) > 0 {
+			c.API.Balancing = balancing.Find(ctx, c.State.Access, c.Cluster).WithPods(ctx, c.State.Access)
+		}
 	}
 	c.API.Objects = c.prefetched()
 }

@@ -67,7 +67,7 @@ type API struct {
 	Serving error
 	// Kubelets is read only with Request.Health.
 	Kubelets Kubelets
-	// Balancing is read only with Request.Health.
+	// Balancing is read only with Request.Health, or with its Pods if pods will be evicted.
 	Balancing balancing.Found
 }
 

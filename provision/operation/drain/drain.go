@@ -1,6 +1,9 @@
 package drain
 
 import (
+	"cmp"
+	"fmt"
+
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/removal"
@@ -45,6 +48,7 @@ func (o Drain) Plan(in operation.Input) (*operation.Proposal, error) {
 		return nil, err
 	}
 	p := &operation.Proposal{Problems: o.Options.Check(in.Observed.API.Load, o.Nodes...)}
+	p.Warnings = lastPods(in.Observed.API, o.Nodes)
 	o.Options.Balanced = len(in.Cluster.ServingBigIPs()) > 0
 	for _, name := range o.Nodes {
 		cordon := removal.Cordon(name, true)
@@ -54,6 +58,20 @@ func (o Drain) Plan(in operation.Input) (*operation.Proposal, error) {
 		p.Goals = append(p.Goals, removal.Emptying(name, o.Options.IfStuck))
 	}
 	return p, nil
+}
+
+// lastPods warns of each Service of type LoadBalancer that loses all its ready pods with one of the nodes.
+func lastPods(api observed.API, nodes []string) (warnings []string) {
+	if err := cmp.Or(api.Balancing.Err, api.Balancing.PodsErr); err != nil {
+		return []string{fmt.Sprintf("whether a Service of type LoadBalancer loses its last pods is not known: %v", err)}
+	}
+	for _, node := range nodes {
+		for _, service := range api.Balancing.Losing(api.Load.Evicted(node)) {
+			warnings = append(warnings, fmt.Sprintf("%s has the last ready pods of the Service %s: its requests fail until they are ready elsewhere. "+
+				"To avoid that, run `drover node cordon %[1]s` and add a replica first", node, service))
+		}
+	}
+	return warnings
 }
 
 // Plan returns the steps that cordon the nodes. An unknown node is an error.

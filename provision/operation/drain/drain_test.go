@@ -8,9 +8,12 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/ltm"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/operation"
@@ -76,5 +79,20 @@ func TestMembersAreDrainedOnlyWithServices(t *testing.T) {
 		if got := p.Wanted.Items[1].Want["BIG-IP members"]; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+// Only a Service whose ready pods are all evicted is named.
+func TestLastPodsOfAService(t *testing.T) {
+	api := observed.API{Balancing: balancing.Found{Pods: map[types.NamespacedName][]string{}}}
+	for name, node := range map[string]string{"a": "n1", "b": "n2"} {
+		api.Load.Pods = append(api.Load.Pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "x", Name: name}, Spec: corev1.PodSpec{NodeName: node}})
+	}
+	for name, pods := range map[string][]string{"alone": {"a"}, "both": {"a", "b"}, "elsewhere": {"b"}, "empty": nil} {
+		api.Balancing.Services = append(api.Balancing.Services, balancing.Service{Key: ltm.Key{Namespace: "x", Name: name}})
+		api.Balancing.Pods[types.NamespacedName{Namespace: "x", Name: name}] = pods
+	}
+	if got := lastPods(api, []string{"n1"}); len(got) != 1 || !strings.Contains(got[0], "n1 has the last ready pods of the Service x/alone") {
+		t.Errorf("got %q", got)
 	}
 }
