@@ -31,6 +31,8 @@
 //	masters can be added and replaced                      TestMastersGrowAndAreReplaced
 //	a lost quorum and lost masters are recovered           TestRecovery
 //	no secret is readable by other users                   TestSecrets
+//	the archive for a colleague has no secret              TestSupportArchiveHasNoSecret
+//	status and support work without quorum or masters      TestStatusOfAnOutage
 //	files are pushed to hosts that cannot reach a mirror   TestPortsBetweenHosts/bootstrap by push
 //	nodes learn routes from a route reflector              TestRouteReflectors
 //	blocked ports between hosts are detected               TestPortsBetweenHosts

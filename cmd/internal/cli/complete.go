@@ -43,6 +43,7 @@ func completedArgs() map[string]pick {
 	return map[string]pick{
 		"node add": pickNodes, "node remove": pickHosts, "node replace": pickHosts, "node drain": pickHosts,
 		"node cordon": pickHosts, "node uncordon": pickHosts, "reset": pickHosts, "bgp render": pickBigIPs, "bgp password": pickBigIPs,
+		"support": pickHosts,
 	}
 }
 

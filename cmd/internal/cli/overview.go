@@ -26,7 +26,7 @@ func sections() []section {
 		{"Make a cluster, or change it, in this order:", []string{
 			"inventory", "validate", "artifacts", "preflight", "plan", "apply", "kubeconfig",
 		}},
-		{"Look at a cluster:", []string{"status", "check", "certs", "capacity", "bgp", "bigip", "facts", "history"}},
+		{"Look at a cluster:", []string{"status", "check", "certs", "capacity", "bgp", "bigip", "facts", "history", "support"}},
 		{"Change its hosts:", []string{"node", "upgrade", "reset"}},
 		{"Back up and recover:", []string{"backup", "etcd", "lock"}},
 		{"Other commands:", []string{"help", "completion", "version"}},

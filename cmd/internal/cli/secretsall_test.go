@@ -128,12 +128,25 @@ func TestNoSecretLeavesItsWay(t *testing.T) {
 			m.HandleScript(script, func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
 		}
 	}
+	for _, m := range f.machines { // their journals repeat all that they were sent
+		m.HandleScript("# drover journal", func(s *hosttest.State, _ hosttest.Call) host.Result {
+			journal := []byte("it was given " + sudoSecret + " and " + bgpSecret + "\n")
+			for _, file := range s.Files {
+				if strings.Contains(file.Content, "PRIVATE KEY") || encryption.MatchString(file.Content) {
+					journal = append(journal, file.Content...)
+				}
+			}
+			return host.Result{Stdout: journal}
+		})
+	}
+	archive := filepath.Join(t.TempDir(), "support.tar.gz")
 	told := map[string]string{} // what each verb said
 	for n, args := range [][]string{
 		{"validate"}, {"inventory", "show", "-o", "json"}, {"inventory", "show"}, {"facts", "-o", "json"}, {"preflight", "-o", "json"}, {"capacity", "-o", "json"},
 		{"plan", "--out", filepath.Join(f.home, "plan.json")}, {"plan", "-o", "json"}, {"bgp", "render", "f5-a"},
 		{"--log-format", "json", "apply", filepath.Join(f.home, "plan.json")},
 		{"apply", "--auto-approve"}, {"plan", "-o", "json"}, {"status"}, {"status", "-o", "json"}, {"bgp", "status", "-o", "json"},
+		{"support", "kube-node-1", "--out", archive},
 		{"kubeconfig", "-"}, {"reset", "--confirm", "one", "--with-workloads"},
 	} {
 		var out, errs bytes.Buffer
@@ -141,6 +154,12 @@ func TestNoSecretLeavesItsWay(t *testing.T) {
 		c.Stdout, c.Stderr = &out, &errs
 		_ = c.Run() // no cluster comes up on fakes
 		told[fmt.Sprintf("%d %s", n, strings.Join(args, " "))] = out.String() + errs.String()
+	}
+	for name, text := range redacttest.Unpack(t, archive) {
+		told["support: "+name] = text
+	}
+	if n := strings.Count(told["support: journals/kube-master-1/etcd.log"], "***"); n < 6 {
+		t.Errorf("only %d secrets were taken out of a journal", n)
 	}
 	var h redacttest.Hunt
 	h.Add("the sudo password", sudoSecret)

@@ -49,10 +49,11 @@ func (c *Cleaner) Hide(secret string) {
 // as a closing brace.
 const shortestLine = 8
 
-// patterns match the secrets that drover generates, which are not in the inventory: private keys,
+var pemKey = regexp.MustCompile(`(?s)-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----.*?(-----END [A-Z0-9 ]*PRIVATE KEY-----|$)`)
+
+// patterns match the secrets that drover generates, which are not in the inventory:
 // bootstrap tokens and 32-byte keys in base64.
 var patterns = []*regexp.Regexp{
-	regexp.MustCompile(`(?s)-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----.*?(-----END [A-Z0-9 ]*PRIVATE KEY-----|$)`),
 	regexp.MustCompile(`\b[a-z0-9]{6}\.[a-z0-9]{16}\b`),
 	regexp.MustCompile(`[A-Za-z0-9+/]{43}=`),
 }
@@ -63,12 +64,20 @@ var (
 )
 
 // Clean returns text with all secrets masked.
-func (c *Cleaner) Clean(text string) string {
+func (c *Cleaner) Clean(text string) string { return maskPatterns(c.maskWhole(text)) }
+
+// maskWhole masks the registered secrets and private keys. It comes first, because they are not recognized once a part
+// of them is masked.
+func (c *Cleaner) maskWhole(text string) string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, v := range c.values {
 		text = strings.ReplaceAll(text, v, mask)
 	}
+	return pemKey.ReplaceAllString(text, mask)
+}
+
+func maskPatterns(text string) string {
 	for _, l := range patterns {
 		text = l.ReplaceAllString(text, mask)
 	}
