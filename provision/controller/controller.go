@@ -81,7 +81,8 @@ func Run(ctx context.Context, o Options) error {
 		Events: events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: manifests.ControllerName, Host: o.Host}),
 	}
 	health := newHealth(metrics, o.Version)
-	lead := leader{loops: []loop.Loop{kubeletserving.New(env), snapshots.New(env, o.Snapshots), loadbalancer.New(env)}, health: health}
+	timer := snapshots.New(env, o.Snapshots)
+	lead := leader{loops: []loop.Loop{kubeletserving.New(env), timer, loadbalancer.New(env)}, health: health}
 	address, stop := health.serve(ctx, o.Listen, metrics, o.Log)
 	defer stop()
 	self := newIdentity(o.Host, address, time.Now())
@@ -105,12 +106,13 @@ func Run(ctx context.Context, o Options) error {
 		o.Log.Info("unused code stays in memory", "err", err)
 	}
 	o.Log.Info("started", "version", o.Version)
-	var renewing sync.WaitGroup // on every master: without valid certificates there is no leader
-	renewing.Go(func() { certificates.New(env, o.CertificateLifetime).Run(ctx) })
+	var unelected sync.WaitGroup // on every master: without valid certificates there is no leader
+	unelected.Go(func() { certificates.New(env, o.CertificateLifetime).Run(ctx) })
+	unelected.Go(func() { lead.whileFull(ctx, timer, etcdFull) })
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		defer renewing.Wait()
+		defer unelected.Wait()
 		candidate.stand(ctx, elector.Run)
 	}()
 	<-ctx.Done()

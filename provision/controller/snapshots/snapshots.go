@@ -1,5 +1,5 @@
 // Package snapshots is the loop that takes snapshots of etcd by a timer. Only the leader runs it, so that the disk of
-// one member is busy at a time. Package snapshot has the rules.
+// one member is busy at a time; while etcd is full there is no leader, and all masters do. Package snapshot has the rules.
 package snapshots
 
 import (

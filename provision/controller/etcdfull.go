@@ -1,0 +1,64 @@
+package controller
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/controller/loop"
+)
+
+// fullEvery is how often a controller asks whether etcd is full. After the alarm is cleared, the loops of a new leader
+// start up to that much later.
+const fullEvery = 5 * time.Second
+
+// whileFull runs one of the leader's loops without the Lease, whenever full reports true, until ctx ends. A full etcd
+// refuses to renew the Lease, so no master leads. The loop then runs on all of them.
+func (l *leader) whileFull(ctx context.Context, one loop.Loop, full func(context.Context) bool) {
+	await := func(want bool) bool {
+		for {
+			select {
+			case <-ctx.Done():
+				return false
+			case <-time.After(fullEvery):
+			}
+			if full(ctx) == want {
+				return true
+			}
+		}
+	}
+	for await(true) {
+		if !l.term.TryLock() { // this master still leads
+			continue
+		}
+		alarm, cleared := context.WithCancel(ctx)
+		var running sync.WaitGroup
+		running.Go(func() { one.Run(alarm) })
+		await(false)
+		cleared()
+		running.Wait()
+		l.term.Unlock()
+	}
+}
+
+// etcdFull reports whether this master's etcd says that the alarm NOSPACE is raised. It is false if etcd does not answer.
+func etcdFull(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, fullEvery)
+	defer cancel()
+	url := fmt.Sprintf("http://127.0.0.1:%d/health?serializable=true", manifests.EtcdMetricsPort)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return false
+	}
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return false
+	}
+	defer answer.Body.Close()
+	var health struct{ Reason string }
+	return json.NewDecoder(answer.Body).Decode(&health) == nil && health.Reason == "ALARM NOSPACE"
+}
