@@ -21,6 +21,8 @@ type Result struct {
 	report.Report
 	// Rollbacks describe the state of each node that the run failed to take out of service.
 	Rollbacks []string
+	// LikelyCause is a fault of the cluster that may explain the failures, with its fix, or "".
+	LikelyCause string
 }
 
 // Apply carries out a plan and verifies each resource after changing it. It stops if the lock, which keeps
@@ -81,7 +83,7 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 			r.Unreachable = append(r.Unreachable, h.Name)
 		}
 	}
-	return Result{Report: r, Rollbacks: rollBack(ctx, p, r)}
+	return Result{Report: r, Rollbacks: rollBack(ctx, p, r), LikelyCause: likelyCause(ctx, p, r)}
 }
 
 // prepareHost returns the hook that runs before the first change on a host. The hook disables the Puppet agent.

@@ -16,11 +16,12 @@ import (
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// etcds simulates the membership of an etcd cluster. It stores no data, so a learner has caught up
+// etcds simulates the membership of an etcd cluster, and its size. It stores no data, so a learner has caught up
 // as soon as it runs.
 type etcds struct {
 	fleet *Fleet
 	lead  atomic.Uint64 // set by MoveLeader; by default the first running voter leads
+	space etcdSpace
 
 	mu      sync.Mutex
 	members []etcdMember

@@ -81,7 +81,7 @@ func (e *etcd) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, e
 	if !ok {
 		leader = 0
 	}
-	return &pb.StatusResponse{Header: e.header(), Version: "3.6.16", DbSize: 1 << 20, Leader: leader, RaftTerm: 2, RaftIndex: 9, RaftAppliedIndex: 9, IsLearner: e.learner()}, nil
+	return e.space.describe(&pb.StatusResponse{Header: e.header(), Version: "3.6.16", Leader: leader, RaftTerm: 2, RaftIndex: 9, RaftAppliedIndex: 9, IsLearner: e.learner()}), nil
 }
 
 // Range simulates a linearizable read: it needs a quorum, and returns no keys.

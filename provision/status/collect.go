@@ -258,11 +258,15 @@ func (o *Observation) etcdStatus(ctx context.Context) EtcdStatus {
 		out.Health = Health{Text: err.Error()}
 	}
 	out.Quorum, out.noQuorum = status.Quorum().String(), !status.Quorum().Has()
+	out.quota = o.etcdQuota(ctx, status)
 	for _, m := range status.Members {
 		if m.Leader {
 			out.Leader = m.String()
 		}
-		out.Members = append(out.Members, EtcdMember{Name: m.String(), Version: m.Version, Learner: m.Learner, DBBytes: m.DBSize, Trouble: m.Trouble(), silent: m.Err != nil})
+		out.Members = append(out.Members, EtcdMember{
+			Name: m.String(), Version: m.Version, Learner: m.Learner, Trouble: m.Trouble(), silent: m.Err != nil,
+			DBBytes: m.DBSize, InUseBytes: m.DBInUse, QuotaBytes: m.DBQuota,
+		})
 		out.alarmed = out.alarmed || len(m.Alarms) > 0
 	}
 	return out

@@ -28,10 +28,17 @@ func (s Status) controlProblems() (ps problems) {
 		ps.add(harmQuorum, NoMasterFix, "no master is left: %s: unreachable, or without the cluster's data", strings.Join(gone, ", "))
 		return ps
 	}
+	if s.Etcd.quota != "" {
+		rank := harmLater
+		if s.Etcd.alarmed {
+			rank = harmAPI
+		}
+		ps.adopt(rank, "`drover etcd defrag`", s.Etcd.quota)
+	}
 	apiFix := "`drover apply` starts what has stopped; if that fails, `journalctl -u kube-apiserver` on the masters says why"
 	if !s.Etcd.OK && s.Etcd.Text != assess.ErrNoKeys.Error() { // missing CA keys are reported in s.Refusals
-		ps = append(ps, s.etcdProblem())
-		if ps[0].harm == harmQuorum {
+		p := s.etcdProblem()
+		if ps = append(ps, p); p.harm == harmQuorum {
 			apiFix = "mend etcd first, then run `drover apply`"
 		}
 	}
@@ -97,7 +104,7 @@ func (s Status) etcdProblem() problem {
 	case !listed && s.API.OK: // the API needs a quorum
 		return problem{harmMember, "etcd: " + text, seeJournal}
 	case listed && !s.Etcd.noQuorum && s.Etcd.alarmed:
-		return problem{harmAPI, "etcd: " + text, "`drover help trouble` shows how to end an alarm"}
+		return problem{harmAPI, "etcd: " + text, "`drover etcd defrag` ends NOSPACE; for CORRUPT, see `drover help trouble`"}
 	case listed && !s.Etcd.noQuorum:
 		if len(lost) > 0 {
 			steps = append(steps, fmt.Sprintf("for a machine that is gone for good, `drover node replace %s`", lost[0]))

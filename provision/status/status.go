@@ -99,7 +99,8 @@ type EtcdStatus struct {
 	// Snapshot is the newest snapshot on the masters that were reached, or nil.
 	Snapshot *EtcdSnapshot `json:"snapshot,omitempty"`
 
-	noQuorum, alarmed bool // both are false if the members could not be listed
+	noQuorum, alarmed bool   // both are false if the members could not be listed
+	quota             string // the problem of a database that is full or nearly full, or ""
 }
 
 // EtcdSnapshot is a snapshot of etcd that a master keeps.
@@ -117,6 +118,9 @@ type EtcdMember struct {
 	Learner bool   `json:"learner,omitempty"`
 	DBBytes int64  `json:"db_bytes,omitempty"`
 	Trouble string `json:"trouble,omitempty"` // why the member is unhealthy
+	// InUseBytes is DBBytes without the free pages. etcd refuses writes when DBBytes reaches QuotaBytes.
+	InUseBytes int64 `json:"in_use_bytes,omitempty"`
+	QuotaBytes int64 `json:"quota_bytes,omitempty"`
 
 	silent bool // it does not answer
 }

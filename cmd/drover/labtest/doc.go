@@ -18,6 +18,7 @@
 //	masters renew their certificates without a run         TestMastersRenewTheirCertificates
 //	snapshots of etcd are taken and delivered by a timer   TestSnapshotsByTheTimer
 //	a backup has the data and the keys, for its recipients TestBackup, TestSnapshotsByTheTimer
+//	a full etcd is reported, read, saved and mended        TestFullEtcd
 //	API servers restart one at a time, without an outage   TestThreeMastersTwoNodes
 //	a second cluster or another cluster's host is refused  TestRefusals, TestThreeMastersTwoNodes
 //	unsupported changes are refused without side effects   TestRefusals

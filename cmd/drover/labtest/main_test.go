@@ -37,6 +37,7 @@ var (
 	servicesLab = named("dt-services", "10.94.32")
 
 	recoveryLab  = named("dt-recovery", "10.94.45")
+	fullLab      = named("dt-full", "10.94.43")
 	autoscaleLab = named("dt-autoscale", "10.94.38")
 )
 
@@ -54,6 +55,7 @@ var suite = labkit.Suite{
 		nodesLab.Lab,
 		harmLab.Lab,
 		oddLab.Lab,
+		fullLab.Lab,
 		servesLab.Lab,
 		puppetLab.Lab,
 		truthLab.Lab,

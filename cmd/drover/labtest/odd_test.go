@@ -247,12 +247,8 @@ for i in $(seq 100); do ` + etcdctl + `put drover-test/$i < /tmp/fill >/dev/null
 	if r := c.drover(t, "etcd", "snapshot"); r.Code != 0 {
 		t.Errorf("want a snapshot: %s", r)
 	}
-	c.ssh(t, "kube-master-1", etcdctl+`del --prefix drover-test/
-revision=$(`+etcdctl+`endpoint status -w json | sed -n 's/.*"revision":\([0-9]*\).*/\1/p')
-`+etcdctl+`compact "$revision"
-`+etcdctl+`defrag
-`+etcdctl+`alarm disarm
-rm /tmp/fill`)
+	c.ssh(t, "kube-master-1", etcdctl+"del --prefix drover-test/ && rm /tmp/fill")
+	c.tells(t, "etcd defrag --auto-approve", 0)
 	back()
 }
 

@@ -278,6 +278,9 @@ func (r *runner) report(result provision.Result) error {
 	for _, text := range result.Rollbacks {
 		v.Warn("%s", text)
 	}
+	if result.LikelyCause != "" {
+		v.Warn("%s", result.LikelyCause)
+	}
 	if len(result.Failed()) > 0 {
 		return err
 	}

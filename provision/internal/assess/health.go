@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/quota"
 	"github.com/droverctl/drover/provision/internal/snapshot"
 	"github.com/droverctl/drover/provision/listing"
 )
@@ -27,7 +28,7 @@ func (a *assessor) findHealthFaults(now time.Time) {
 	}
 	var faults []string
 	if a.State.Etcd.Full && !a.inspect { // `drover status` reads the alarms of each member
-		faults = append(faults, "etcd raises NOSPACE, so nothing in the cluster can be changed; fix: make room and disarm the alarm, as `drover help trouble` shows")
+		faults = append(faults, quota.AlarmWithFix)
 	}
 	waiting := WaitingKubelets(a.State, now)
 	a.Outages = append(a.bigIPFaults(), a.State.API.Balancing.Faults(a.Cluster, now)...)

@@ -55,6 +55,12 @@ func interrupts(c *plan.Change, cluster *inventory.Cluster, masters int) string 
 		return "these pods, which are evicted"
 	case kind == "reset" && c.Before["container"] != "":
 		return "all pods that still run on this host"
+	case kind == "etcd-compact":
+		return "lists that are read in pages, and watches that lag behind: their clients list again"
+	case kind == "etcd-defrag" && masters < 3:
+		return "the Kubernetes API: requests wait until this member is done"
+	case kind == "etcd-defrag": // each API server uses only its local member
+		return "requests to the API server on " + name + " wait until this member is done"
 	case kind == "control-plane" && strings.Contains(c.Before["runs"], manifests.APIServerUnit): // a master is removed
 		return apiConnections
 	}

@@ -26,6 +26,8 @@ type Scope struct {
 	WithoutRoom bool
 	// Upgrades means that hosts get the versions that the inventory sets. Without it each host keeps its own.
 	Upgrades bool
+	// Defragments means that the command gives etcd room again, so the status of its members is read.
+	Defragments bool
 	// Workloads means that the command evicts pods, so all pods and disruption budgets are read as well.
 	Workloads bool
 	// AnyState means that the command works whatever state the hosts and the cluster are in. What is wrong with

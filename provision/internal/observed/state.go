@@ -72,7 +72,7 @@ type API struct {
 }
 
 // Etcd holds the data read from etcd. Status and Members are read only if masters join, or are removed,
-// reset or upgraded.
+// reset, upgraded or defragmented.
 type Etcd struct {
 	Err     error // set if the members could not be listed
 	Status  etcd.Status

@@ -1,0 +1,84 @@
+package defrag
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/operation"
+)
+
+// Operation implements `drover etcd defrag`. Each run takes all steps, also after one that was killed: what a
+// compaction frees cannot be seen before it, and a step that is repeated does no harm.
+type Operation struct{}
+
+// Scope returns the masters. The API is not needed: it may be down because etcd is full.
+func (Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
+	return observed.Scope{Hosts: c.KubeMasters, AnyState: true, Defragments: true}
+}
+
+// Plan returns the compaction, a defragmentation of each voting member that answers, the leader last, and the clearing
+// of the alarm. It refuses if a member is corrupt, or if the quorum needs a member that could otherwise be spared.
+func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
+	if err := cmp.Or(in.Observed.Err, in.Observed.KeysErr); err != nil {
+		return nil, err
+	}
+	if in.Observed.Phase != identity.Existing {
+		return nil, errors.New("there is no cluster yet: `drover apply` makes it")
+	}
+	s := in.Observed.Etcd.Status
+	if err := cmp.Or(intact(s), withQuorum(in.Observed.Etcd.Disputed)); err != nil {
+		return nil, err
+	}
+	p := &operation.Proposal{}
+	var members []etcd.MemberStatus
+	for _, m := range s.Members {
+		_, probed := in.Observed.Probes[m.Name]
+		switch {
+		case m.Learner || !m.Answers():
+			p.Warnings = append(p.Warnings, fmt.Sprintf("the member %s is left out, as it %s. If it is full, it raises the alarm again: then repeat this command",
+				m, cmp.Or(m.Trouble(), "is a learner")))
+		case !probed:
+			return nil, fmt.Errorf("nothing is defragmented while the free disk space of %s cannot be read\n  fix: make it reachable over SSH, as a master of the inventory", m)
+		default:
+			if err := s.CanStop(m.Name); err != nil {
+				return nil, fmt.Errorf("%s cannot be defragmented, as it answers no request meanwhile: %w\n"+
+					"  fix: bring the other members back; one that an interrupted run left defragmenting answers again by itself", m, err)
+			}
+			members = append(members, m)
+		}
+	}
+	if i := slices.IndexFunc(members, func(m etcd.MemberStatus) bool { return m.Leader }); i >= 0 {
+		members = slices.Concat(members[:i], members[i+1:], members[i:i+1])
+	}
+	last := compact(members)
+	p.Add(last)
+	for i, m := range members {
+		last = defragment(m, i == len(members)-1, last.ID)
+		p.Add(last)
+	}
+	p.Add(allowWrites(s, last.ID))
+	return p, nil
+}
+
+// intact returns an error if a member raises CORRUPT.
+func intact(s etcd.Status) error {
+	if m, raised := s.Raising(etcd.Corrupt); raised {
+		return fmt.Errorf("%s raises CORRUPT: its data differ from those of the other members, which a defragmentation does not mend\n  fix: see `drover help recovery`", m)
+	}
+	return nil
+}
+
+// withQuorum explains why no quorum has confirmed the members. It returns nil for nil.
+func withQuorum(disputed error) error {
+	if disputed == nil {
+		return nil
+	}
+	return fmt.Errorf("nothing is defragmented without etcd's quorum: %w\n"+
+		"  fix: `drover status` tells why; a member that an interrupted run left defragmenting answers again by itself", disputed)
+}

@@ -1,0 +1,23 @@
+package status
+
+import (
+	"context"
+
+	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/quota"
+)
+
+// etcdQuota returns the problem of an etcd that is full or nearly full, or "". Only then does it ask the API server.
+func (o *Observation) etcdQuota(ctx context.Context, s etcd.Status) string {
+	_, alarm := s.Raising(etcd.NoSpace)
+	alarm = alarm || o.State.Etcd.Full // the member that raised it may be down, or removed
+	m := quota.Fullest(s.Members)
+	if !alarm && !quota.Near(m) {
+		return ""
+	}
+	objects := quota.Objects{Err: o.State.API.Err}
+	if objects.Err == nil {
+		objects = quota.AskObjects(ctx, o.State.Access)
+	}
+	return quota.Problem(m, alarm, objects)
+}
