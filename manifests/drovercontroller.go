@@ -20,6 +20,7 @@ const (
 	RenewalLease = "drover-certificates"
 
 	// AddressesName is the ConfigMap in kube-system that has the address of each host, by the host's name.
+	// Only these hosts may write as nodes: see RemovedMachines.
 	AddressesName = "drover-addresses"
 
 	// LoadBalancerSecret is the Secret in kube-system that has the settings of the load balancer loop.

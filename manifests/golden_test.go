@@ -101,7 +101,8 @@ func TestFiles(t *testing.T) {
 
 func TestObjects(t *testing.T) {
 	for name, get := range map[string]func() ([]Object, error){"coredns": coredns.Objects, "rbac": RBAC, "namespaces": Namespaces,
-		"loadbalancer": LoadBalancerLoop{Kubernetes: "1.37.2"}.Objects} {
+		"removed-machines": RemovedMachines,
+		"loadbalancer":     LoadBalancerLoop{Kubernetes: "1.37.2"}.Objects} {
 		os, err := get()
 		if err != nil {
 			t.Fatal(err)

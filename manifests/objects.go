@@ -37,6 +37,11 @@ func RBAC() ([]Object, error) {
 	return objects("rbac.yaml", struct{ Admins, KubeletAPIAdmins, Proxy string }{GroupAdmins, GroupKubeletAPIAdmins, ProxyBinding})
 }
 
+// RemovedMachines returns the admission policy that refuses the writes of nodes that are not in the ConfigMap AddressesName.
+func RemovedMachines() ([]Object, error) {
+	return objects("removed-machines.yaml", struct{ Addresses string }{AddressesName})
+}
+
 // Namespaces returns the Pod Security labels for existing namespaces. kube-system allows privileged pods,
 // which calico-node needs. The baseline policy applies to all other namespaces.
 func Namespaces() ([]Object, error) { return objects("namespaces.yaml", nil) }

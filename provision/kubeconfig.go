@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os/user"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/access"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/fleet"
@@ -20,47 +20,90 @@ import (
 	"github.com/droverctl/drover/provision/internal/trust"
 )
 
-// Kubeconfig returns an admin kubeconfig for the operator. It is secret: it contains a new key and a client
-// certificate valid for one year. Kubeconfig connects only to masters, and needs just one that holds the CA
-// keys. The server is the inventory's API endpoint if there is one, and otherwise the first master whose API
+// Kubeconfig issues a kubeconfig. It is secret: it contains a new key and a client certificate. Kubeconfig connects
+// only to masters, and needs just one that holds the CA keys and, unless r.Emergency, an API that accepts writes.
+// The server is the inventory's API endpoint if there is one, and otherwise the first master whose API
 // server is ready. If no master answers, the error lists each attempt.
-func Kubeconfig(ctx context.Context, c *inventory.Cluster, o Options) ([]byte, error) {
-	s := observed.ReadOnly(c, o.Options)
-	defer s.Fleet.Close()
-	probes, unreachable := probeMasters(ctx, s)
-	holder, err := findCAHolder(ctx, c, probes, unreachable)
+func Kubeconfig(ctx context.Context, c *inventory.Cluster, r KubeconfigRequest, o Options) ([]byte, error) {
+	if err := r.Check(); err != nil {
+		return nil, err
+	}
+	s, err := connectSigner(ctx, c, o)
 	if err != nil {
 		return nil, err
 	}
-	master, err := s.Fleet.SecretsReader(ctx, holder)
+	defer s.close()
+	g := access.New(r.Name, r.Role)
+	leaf := g.Leaf(r.For)
+	if r.Emergency {
+		leaf = pki.OperatorLeaf("drover:emergency:" + r.Name)
+		leaf.Validity = r.For
+	}
+	ca := s.api.Bundle.Authority(pki.ClusterCA)
+	cert, key, err := ca.Issue(leaf, s.api.Now())
 	if err != nil {
 		return nil, err
 	}
-	bundle, err := trust.Read(ctx, master)
-	if err != nil {
-		return nil, err
+	if !r.Emergency {
+		issued, err := pki.ParseCertificate(cert)
+		if err != nil {
+			return nil, err
+		}
+		g.Ends = issued.NotAfter
+		if err := s.grant(ctx, g, o.Warn); err != nil {
+			return nil, err
+		}
 	}
 	server := c.API.Endpoint
 	if server == "" {
-		api := s.Access(bundle, c.KubeMasters)
-		api.Open()
-		defer api.Close()
-		ready := readyMaster(ctx, api, c.KubeMasters, unreachable, o.Warn)
+		ready := readyMaster(ctx, s.api, c.KubeMasters, s.unreachable, o.Warn)
 		server = netip.AddrPortFrom(ready.Address, uint16(c.API.Port)).String() //nolint:gosec // a validated port
 	}
-	name := "operator"
-	if u, err := user.Current(); err == nil {
-		name = u.Username // so that the audit log tells operators apart
-	}
-	ca := bundle.Authority(pki.ClusterCA)
-	cert, key, err := ca.Issue(pki.OperatorLeaf(name), s.Now())
-	if err != nil {
-		return nil, err
-	}
 	return pki.Kubeconfig{
-		Cluster: c.Name, Server: "https://" + server, User: name,
+		Cluster: c.Name, Server: "https://" + server, User: r.Name,
 		CA: ca.CertPEM(), Cert: cert, Key: key,
 	}.File()
+}
+
+// signer has the cluster's CAs, and reaches its API through the masters that answered.
+type signer struct {
+	fleet       *fleet.Fleet
+	api         *cluster.Client
+	unreachable map[string]error // by master
+}
+
+// connectSigner connects to the masters, and reads the CAs from one of them.
+func connectSigner(ctx context.Context, c *inventory.Cluster, o Options) (_ signer, err error) {
+	s := observed.ReadOnly(c, o.Options)
+	defer func() {
+		if err != nil {
+			s.Fleet.Close()
+		}
+	}()
+	probes, unreachable := probeMasters(ctx, s)
+	holder, err := findCAHolder(ctx, c, probes, unreachable)
+	if err != nil {
+		return signer{}, err
+	}
+	master, err := s.Fleet.SecretsReader(ctx, holder)
+	if err != nil {
+		return signer{}, err
+	}
+	bundle, err := trust.Read(ctx, master)
+	if err != nil {
+		return signer{}, err
+	}
+	// No run touches the bindings of kubeconfigs, so they are written without the fleet's lock. A revocation must
+	// not wait for an upgrade.
+	s.Permit = nil
+	api := s.Access(bundle, c.KubeMasters)
+	api.Open()
+	return signer{s.Fleet, api, unreachable}, nil
+}
+
+func (s signer) close() {
+	s.api.Close()
+	s.fleet.Close()
 }
 
 // othersLimit is how long to wait for the remaining masters after one that holds the CA keys has answered.

@@ -32,7 +32,7 @@ run drover -i examples/lab apply --auto-approve --lock-wait 3m
 step "3. Look at it: a second run has nothing to do"
 run drover -i examples/lab plan
 run drover -i examples/lab status
-(umask 077 && drover -i examples/lab kubeconfig - >/var/lib/drover-lab/lab/kubeconfig)
+(umask 077 && drover -i examples/lab kubeconfig - --for 720h >/var/lib/drover-lab/lab/kubeconfig)
 run drover-lab --lab lab kubectl get nodes -o wide
 
 step "4. Ask a web server in the cluster, as a client behind BIG-IP f5-a"

@@ -1,4 +1,4 @@
-# Operators' kubeconfigs: cluster-admin by a binding that can be deleted.
+# Kubeconfigs for emergencies, and those of earlier versions of drover.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:

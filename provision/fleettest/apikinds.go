@@ -39,6 +39,8 @@ func builtin() []kind {
 		{"rbac.authorization.k8s.io", "v1", "ClusterRoleBinding", "clusterrolebindings", false},
 		{"rbac.authorization.k8s.io", "v1", "Role", "roles", true},
 		{"rbac.authorization.k8s.io", "v1", "RoleBinding", "rolebindings", true},
+		{"admissionregistration.k8s.io", "v1", "ValidatingAdmissionPolicy", "validatingadmissionpolicies", false},
+		{"admissionregistration.k8s.io", "v1", "ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings", false},
 		definitions,
 	}
 }

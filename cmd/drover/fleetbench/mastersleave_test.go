@@ -133,7 +133,7 @@ func TestDeadMasterIsRemoved(t *testing.T) {
 		t.Error("something was changed")
 	}
 	says(t, said(t, f, 0, "node", "remove", "kube-master-3", "--auto-approve", "--unreachable"),
-		"kube-master-3 is removed without being reset", "etcd rejects its removed member", "2 masters are left")
+		"kube-master-3 is removed without being reset", "etcd rejects its removed member", "keeps the keys of the cluster's CAs", "2 masters are left")
 	members(t, f, []string{"kube-master-1", "kube-master-2"}, "remove kube-master-3")
 	listed(t, f, "10.64.0.1", "10.64.0.2")
 

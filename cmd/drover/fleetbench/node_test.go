@@ -195,7 +195,8 @@ func TestDeadNodeRemovedComesBackIntoNothing(t *testing.T) {
 	f.PowerOff("kube-node-2")
 	says(t, said(t, f, 69, "node", "remove", "kube-node-2", "--auto-approve"), "not removed, and nothing was touched:", "kube-node-2 cannot be reached", "--unreachable")
 	still(t, f, map[string]string{"kube-node-1": "", "kube-node-2": ""})
-	says(t, said(t, f, 0, "node", "remove", "kube-node-2", "--auto-approve", "--unreachable"), "kube-node-2 is removed without being reset", "the inventory still names kube-node-2")
+	says(t, said(t, f, 0, "node", "remove", "kube-node-2", "--auto-approve", "--unreachable"), "kube-node-2 is removed without being reset",
+		"kube-node-2 keeps its kubelet's certificate, which ends on 20", "the inventory still names kube-node-2")
 	still(t, f, map[string]string{"kube-node-1": ""})
 	f.PowerOn("kube-node-2")
 	still(t, f, map[string]string{"kube-node-1": ""})

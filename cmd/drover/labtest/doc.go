@@ -45,6 +45,8 @@
 //	clients of those Services lose no request              TestServicesLoseNoRequest
 //	a Deployment scales by a BIG-IP's count of requests    TestAutoscaleExample
 //	a removed dead node cannot rejoin by itself            TestNodesComeAndGo
+//	a revoked kubeconfig stays without rights              TestAccessIsTakenBack
+//	a removed machine's certificate writes nothing         TestAccessIsTakenBack
 //	Puppet can run drover and supply its inventory         TestPuppet
 //	the tests' own checks fail on a broken cluster         TestChecksCanFail
 //

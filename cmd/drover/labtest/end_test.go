@@ -129,7 +129,7 @@ func endOfObject(key object, o map[string]any) string {
 		}
 	}
 	switch {
-	case key.Metadata.Namespace == "default":
+	case key.Metadata.Namespace == "default", strings.HasPrefix(key.Metadata.Name, "drover:kubeconfig:"):
 		return ""
 	case key.Kind == "ConfigMap" && (key.Metadata.Name == "kube-root-ca.crt" || key.Metadata.Name == "extension-apiserver-authentication" || key.Metadata.Name == "kube-apiserver-legacy-service-account-token-tracking"):
 		return line // authorities, and the time

@@ -58,6 +58,8 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 		"kube-master-1/certificate:drover-controller",
 		"kube-master-1/unit:drover-controller.service",
 		"cluster/addresses:hosts",
+		"cluster/object:ValidatingAdmissionPolicy drover-removed-machines",
+		"cluster/object:ValidatingAdmissionPolicyBinding drover-removed-machines",
 		"cluster/object:ClusterRole drover:controller:kubelet-serving",
 		"cluster/object:ClusterRoleBinding drover:controller:kubelet-serving",
 		"cluster/object:Role kube-system/drover:controller",

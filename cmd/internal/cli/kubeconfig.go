@@ -11,18 +11,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/kubeconfig"
+	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
 )
 
-// kubeconfigCommand returns `drover kubeconfig`, which gives kubectl an administrator's access to the cluster.
+// kubeconfigCommand returns `drover kubeconfig`, which gives kubectl access to the cluster.
 func kubeconfigCommand(a *app) *cobra.Command {
 	name := ""
+	var request provision.KubeconfigRequest
 	c := &cobra.Command{
 		Use:   "kubeconfig [FILE]",
 		Short: "Add the cluster to your kubeconfig, or print one",
-		Long: `kubeconfig issues an administrator's certificate, valid for a year, and adds the
-cluster to a kubeconfig file. The context has the cluster's name:
+		Long: `kubeconfig issues a certificate with a name, a role and an end: yours, cluster-admin
+and in 8 hours, unless flags say otherwise. It can be revoked by that name. The cluster
+is added to a kubeconfig file, where the context has the cluster's name:
 
   drover kubeconfig        adds it to the file that kubectl reads
   drover kubeconfig FILE   adds it to this file, which is created if necessary
@@ -38,11 +41,20 @@ An entry of the same name that belongs to another cluster is never overwritten: 
 cluster another name with --context.
 
 The server in it is the endpoint of the inventory's api block, or else the first master
-whose API server is ready. It is enough that one master answers.`,
-		Args: args(cobra.MaximumNArgs(1)),
+whose API server is ready. It is enough that one master answers.
+
+The role is given by a write to the API. If that is not possible, --emergency issues an
+administrator's certificate without it. That one cannot be revoked.`,
+		Example: `  drover kubeconfig
+  drover kubeconfig alice.conf --user alice --role view --for 720h`,
+		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault), // files
+		Args:              args(cobra.MaximumNArgs(1)),
 		RunE: func(c *cobra.Command, given []string) error {
 			if c.Flags().Changed("context") && name == "" {
 				return usageError("--context is empty: give the context a name")
+			}
+			if err := completeRequest(c, &request); err != nil {
+				return err
 			}
 			cluster, err := a.load()
 			if err != nil {
@@ -56,13 +68,16 @@ whose API server is ready. It is enough that one master answers.`,
 			if err != nil {
 				return err
 			}
-			content, err := provision.Kubeconfig(c.Context(), cluster, a.runOptions(nil))
+			content, err := provision.Kubeconfig(c.Context(), cluster, request, a.runOptions(nil))
 			if err != nil {
 				return err
 			}
 			login, err := kubeconfig.NewLogin(name, content)
 			if err != nil {
 				return err
+			}
+			if request.Emergency {
+				a.view.Warn("this kubeconfig cannot be revoked: its holder is an administrator until %s", view.Minute(login.Until()))
 			}
 			if file != nil {
 				return mergeKubeconfig(a, c, *file, login, len(given) > 0)
@@ -75,6 +90,8 @@ whose API server is ready. It is enough that one master answers.`,
 		},
 	}
 	c.Flags().StringVar(&name, "context", "", "`name` of the context, the cluster and the user in the file (default: the cluster's)")
+	accessFlags(c, &request)
+	c.AddCommand(kubeconfigListCommand(a), kubeconfigRevokeCommand(a))
 	return c
 }
 
@@ -118,7 +135,7 @@ func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfig.File, login kubec
 	if out.Current {
 		done += "; it is the current context"
 	}
-	a.view.Note(fmt.Sprintf(done, login.Name, file.Path, login.Until().Format("2006-01-02")))
+	a.view.Note(fmt.Sprintf(done, login.Name, file.Path, view.Minute(login.Until())))
 	a.view.Note(fmt.Sprintf("try it: %s --context %s get nodes", use, host.Quote(login.Name)))
 	// Standard output alone goes to an empty file: the user probably expected the kubeconfig to be written there.
 	if out, errs := redirectTarget(a.streams.Out), redirectTarget(a.streams.Err); out != nil && out.Size() == 0 && errs == nil {

@@ -30,7 +30,7 @@ var environment = []struct {
 	{name: "TMPDIR", help: "Where drover keeps a program while it sends it to hosts. Without it, `/var/tmp`."},
 	{name: "TERM", help: "`dumb` shows progress as plain lines."},
 	{name: "NO_COLOR", help: "Any value takes the colors away."},
-	{name: "SUDO_USER", help: "Who called sudo. The log of a run names that user."},
+	{name: "SUDO_USER", help: "Who called sudo. The log of a run names that user, and so does a new kubeconfig."},
 	{name: "KUBECONFIG", help: "The file to which `drover kubeconfig` adds the cluster. Without it, `~/.kube/config`.", library: true},
 	{name: "HTTPS_PROXY", help: "The proxy through which drover itself downloads from `https://` addresses. Hosts do not use it.", library: true},
 	{name: "HTTP_PROXY", help: "The same for `http://` addresses.", library: true},

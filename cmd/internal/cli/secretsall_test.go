@@ -147,7 +147,7 @@ func TestNoSecretLeavesItsWay(t *testing.T) {
 		{"--log-format", "json", "apply", filepath.Join(f.home, "plan.json")},
 		{"apply", "--auto-approve"}, {"plan", "-o", "json"}, {"status"}, {"status", "-o", "json"}, {"bgp", "status", "-o", "json"},
 		{"support", "kube-node-1", "--out", archive},
-		{"kubeconfig", "-"}, {"reset", "--confirm", "one", "--with-workloads"},
+		{"kubeconfig", "-", "--emergency"}, {"reset", "--confirm", "one", "--with-workloads"},
 	} {
 		var out, errs bytes.Buffer
 		c := f.drover(t, args...)

@@ -30,6 +30,7 @@ func TestSchemasHaveAllFields(t *testing.T) {
 	documents := map[string]any{
 		"bgp-status": status.BGPStatus{}, "capacity": capacityReportJSON{}, "history": historyJSON{}, "lock-show": lockJSON{},
 		"plan": plan.Plan{}, "preflight": preflightJSON{}, "status": status.Status{}, "certs": certs.Report{}, "bigip-services": status.ServicesStatus{},
+		"kubeconfig-list": kubeconfigsJSON{},
 	}
 	files, err := schemas.ReadDir(".")
 	if err != nil || len(files) != len(documents) {

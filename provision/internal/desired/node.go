@@ -252,6 +252,13 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 					if err != nil {
 						return err
 					}
+					// A kubelet cannot create its Lease until its host is recorded. The step that records all hosts
+					// may still wait for the removal of another machine.
+					if c.Before == nil && !b.NewCluster() {
+						if err := api.SetHostAddresses(ctx, map[string]string{h.Name: h.Address.String()}); err != nil {
+							return err
+						}
+					}
 					return api.ApplyNode(ctx, want)
 				},
 			}, w.Waiting)

@@ -33,7 +33,11 @@ func (b *builder) objects() error {
 	if err != nil {
 		return err
 	}
-	b.apply(slices.Concat(namespaces, rbac, controller), after)
+	removed, err := manifests.RemovedMachines()
+	if err != nil {
+		return err
+	}
+	b.apply(slices.Concat(namespaces, rbac, controller, removed), after)
 	if err := b.services(after); err != nil {
 		return err
 	}

@@ -154,8 +154,8 @@ func EtcdAdminLeaf() Leaf {
 	return l
 }
 
-// OperatorLeaf returns the client certificate of an operator's kubeconfig. The operator is a normal
-// cluster-admin, whose access ends when the binding is deleted.
+// OperatorLeaf returns the client certificate of a kubeconfig for emergencies. Its group is bound to
+// cluster-admin, so it cannot be revoked.
 func OperatorLeaf(name string) Leaf { return client(name, manifests.GroupAdmins) }
 
 func leaf(name string, ca CAName, l Leaf) Certificate {

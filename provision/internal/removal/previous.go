@@ -152,5 +152,9 @@ func deleteNode(ctx context.Context, access *cluster.Client, name string, master
 			return err
 		}
 	}
-	return api.Delete(ctx, kube.Ref{Key: kube.Key{Kind: "Node", Name: name}, Version: "v1"})
+	if err := api.Delete(ctx, kube.Ref{Key: kube.Key{Kind: "Node", Name: name}, Version: "v1"}); err != nil {
+		return err
+	}
+	// The machine can write to its Lease for as long as that exists, and can have taken the Node off as its owner.
+	return api.Delete(ctx, kube.Ref{Key: kube.Key{Group: "coordination.k8s.io", Kind: "Lease", Namespace: "kube-node-lease", Name: name}, Version: "v1"})
 }

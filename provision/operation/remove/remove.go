@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
@@ -14,6 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/reset"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -274,7 +276,7 @@ func (r *removing) warnOfRemoval() {
 	for _, n := range r.p.Leaving {
 		if why := r.gone[n.Name]; why != nil && !n.Replaced {
 			r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s is removed without being reset, so what drover made stays on its disk (%v); it cannot rejoin by itself, because its kubelet creates no Node%s. If another machine joins under that name, both would run as the same node. `drover reset %s` cleans it",
-				n.Name, why, map[bool]string{true: " and etcd rejects its removed member"}[n.Master], n.Name))
+				n.Name, why, map[bool]string{true: " and etcd rejects its removed member"}[n.Master], n.Name), keptCredentials(n, r.in.Desired.Now))
 		}
 		if n.Etcd != nil && r.in.Cluster.API.Endpoint != "" && n.Address.IsValid() {
 			r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("remove %[2]s (%[3]s) from the load balancer %[1]s", r.in.Cluster.API.Endpoint,
@@ -287,6 +289,16 @@ func (r *removing) warnOfRemoval() {
 			}
 		}
 	}
+}
+
+// keptCredentials says what a machine that is not reset can still do. Its certificate cannot be read, and may be
+// from before certificate_lifetime was shortened, so the date is the latest possible one.
+func keptCredentials(n removal.Node, now func() time.Time) string {
+	if n.Master {
+		return n.Name + " keeps the keys of the cluster's CAs, with which anybody can become an administrator: wipe its disk. See `drover help access`"
+	}
+	return fmt.Sprintf("%s keeps its kubelet's certificate, which ends on %s at the latest. With it, it can neither renew nor write, but can read Nodes, Services and their endpoints. Its token for Calico can still write, for up to 24 hours. See `drover help access`",
+		n.Name, now().Add(pki.LeafValidity).UTC().Format(time.DateOnly))
 }
 
 // removal builds the steps that remove the nodes.
