@@ -56,7 +56,7 @@ func Kubeconfig(ctx context.Context, c *inventory.Cluster, r KubeconfigRequest, 
 	}
 	server := c.API.Endpoint
 	if server == "" {
-		ready := readyMaster(ctx, s.api, c.KubeMasters, s.unreachable, o.Warn)
+		ready := readyMaster(ctx, s.api, s.masters, s.unreachable, o.Warn)
 		server = netip.AddrPortFrom(ready.Address, uint16(c.API.Port)).String() //nolint:gosec // a validated port
 	}
 	return pki.Kubeconfig{
@@ -69,6 +69,7 @@ func Kubeconfig(ctx context.Context, c *inventory.Cluster, r KubeconfigRequest, 
 type signer struct {
 	fleet       *fleet.Fleet
 	api         *cluster.Client
+	masters     []inventory.Host
 	unreachable map[string]error // by master
 }
 
@@ -81,6 +82,7 @@ func connectSigner(ctx context.Context, c *inventory.Cluster, o Options) (_ sign
 		}
 	}()
 	probes, unreachable := probeMasters(ctx, s)
+	c = observed.RecoveryOf(c, probes).Without(c) // lost masters that are back have an API of their own
 	holder, err := findCAHolder(ctx, c, probes, unreachable)
 	if err != nil {
 		return signer{}, err
@@ -98,7 +100,7 @@ func connectSigner(ctx context.Context, c *inventory.Cluster, o Options) (_ sign
 	s.Permit = nil
 	api := s.Access(bundle, c.KubeMasters)
 	api.Open()
-	return signer{s.Fleet, api, unreachable}, nil
+	return signer{s.Fleet, api, c.KubeMasters, unreachable}, nil
 }
 
 func (s signer) close() {

@@ -104,7 +104,7 @@ func (s Status) etcdProblem() problem {
 	case !listed && s.API.OK: // the API needs a quorum
 		return problem{harmMember, "etcd: " + text, seeJournal}
 	case listed && !s.Etcd.noQuorum && s.Etcd.alarmed:
-		return problem{harmAPI, "etcd: " + text, "`drover etcd defrag` ends NOSPACE; for CORRUPT, see `drover help trouble`"}
+		return problem{harmAPI, "etcd: " + text, "`drover etcd defrag` ends NOSPACE; for CORRUPT, see `drover help etcd`"}
 	case listed && !s.Etcd.noQuorum:
 		if len(lost) > 0 {
 			steps = append(steps, fmt.Sprintf("for a machine that is gone for good, `drover node replace %s`", lost[0]))

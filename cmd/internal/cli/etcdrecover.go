@@ -58,7 +58,7 @@ stops a lost master that has come back.`,
 				return usageError("--confirm=%s is not the name of the cluster, which is %q", confirm, cluster.Name)
 			}
 			if from != "" {
-				if o.From, err = recovery.OpenBackup(c.Context(), from, identities, a.runOptions(nil).SSH.Passphrase); err != nil {
+				if o.From, err = recovery.OpenBackup(c.Context(), from, identities, a.identityPassphrase(c.Context())); err != nil {
 					return err
 				}
 			}

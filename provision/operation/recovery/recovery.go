@@ -42,12 +42,8 @@ type Backup struct {
 
 // OpenBackup decrypts and verifies a backup with a private key from one of the identity files. ask returns the
 // passphrase of such a file, and may be nil.
-func OpenBackup(ctx context.Context, path string, identities []string, ask func(ctx context.Context, file string) ([]byte, error)) (*Backup, error) {
-	var passphrase backup.Passphrase
-	if ask != nil {
-		passphrase = func(file string) ([]byte, error) { return ask(ctx, file) }
-	}
-	file, err := backup.OpenWith(ctx, path, identities, passphrase)
+func OpenBackup(ctx context.Context, path string, identities []string, ask func(file string) ([]byte, error)) (*Backup, error) {
+	file, err := backup.OpenWith(ctx, path, identities, ask)
 	if err != nil {
 		return nil, err
 	}
