@@ -21,11 +21,7 @@ func History(ctx context.Context, c *inventory.Cluster, o Options) (runs []Run, 
 	unreachable = client.fleet.ConnectAll(ctx, c.KubeMasters, nil, nil)
 	masters := client.fleet.Names()
 	runs, errs := observed.ReadRuns(ctx, client.fleet, masters)
-	var recovery observed.Recovery
-	if len(unreachable) > 0 { // they may be lost, and then do not count for the lock
-		recovery, _ = client.source(c).ReadRecovery(ctx)
-	}
-	if state := client.lockMasters(recovery, unreachable, nil).Show(ctx); state.Held {
+	if state := client.showLock(ctx, unreachable); state.Held {
 		running = state.Entry.Run
 	}
 	for i, err := range errs {

@@ -35,6 +35,15 @@ func (c *Client) ReadLock(ctx context.Context) LockState {
 	return s
 }
 
+// showLock reads the lock from the masters that are connected.
+func (c *Client) showLock(ctx context.Context, unreachable map[string]error) lock.State {
+	var recovery observed.Recovery
+	if len(unreachable) > 0 { // they may be lost, and then do not count
+		recovery, _ = c.source(c.cluster).ReadRecovery(ctx)
+	}
+	return c.lockMasters(recovery, unreachable, nil).Show(ctx)
+}
+
 // ConnectAll connects to all hosts, so that Lock.Fence reaches them. It returns s with the connection errors
 // added.
 func (c *Client) ConnectAll(ctx context.Context, s LockState) LockState {

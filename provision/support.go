@@ -126,7 +126,7 @@ func (s *Support) readMasters(ctx context.Context, client *Client, unreachable m
 	if slices.Contains(errs, nil) {
 		s.Runs = append([]Run{}, runs...)
 	}
-	s.Lock = &LockState{Cluster: client.cluster.Name, State: client.lockMasters(unreachable, nil).Show(ctx), Unreachable: map[string]error{}}
+	s.Lock = &LockState{Cluster: client.cluster.Name, State: client.showLock(ctx, unreachable), Unreachable: map[string]error{}}
 	for _, m := range client.cluster.KubeMasters {
 		if err := errors.Join(unreachable[m.Name], s.Lock.Failed[m.Name]); err != nil {
 			s.Lock.Unreachable[m.Name] = err
