@@ -124,6 +124,11 @@ func (c *cluster) kubeconfigIsRevoked(t *testing.T) {
 		t.Fatalf("want alice's and the suite's own, and none that has ended (%v): %s", err, r)
 	}
 	k := list.Kubeconfigs[0]
+	for _, other := range list.Kubeconfigs { // the suite's own has the name of its user
+		if other.Name == "alice" {
+			k = other
+		}
+	}
 	if k.Name != "alice" || k.Role != "view" || k.Ends.Sub(k.Issued).Round(time.Hour) != 8*time.Hour {
 		t.Fatalf("want alice, view and 8 hours: %+v", k)
 	}

@@ -73,7 +73,7 @@ func (c *cluster) fillAndMend(t *testing.T) {
 	t.Log("full of objects")
 	c.fillEtcd(t, func(n int) string { return fmt.Sprint("live-", n) })
 	labkit.Await(t, 4*time.Minute, "status to name the ConfigMaps", func() error {
-		if r := c.drover(t, "status"); !regexp.MustCompile(`most of all \d+ configmaps .*fix: delete objects`).MatchString(r.Stdout) {
+		if r := c.drover(t, "status"); !regexp.MustCompile(`most of all \d+ configmaps .*\s+fix: delete objects`).MatchString(r.Stdout) {
 			return errors.New(r.String())
 		}
 		return nil

@@ -116,7 +116,8 @@ func (c *cluster) twoAreLost(t *testing.T) {
 	recovery := waited("etcd", "recover", "--lost", "kube-master-1", "kube-master-3", "--confirm="+c.Name)
 	c.refuses(t, "etcd has its quorum", recovery...)
 	c.kubectl(t, "create", "configmap", "counter")
-	client := c.configMaps(t)
+	uid := []string{"get", "node", "kube-master-2", "-o", "jsonpath={.metadata.uid}"}
+	client, survivor := c.configMaps(t), c.kubectl(t, uid...)
 	var acknowledged []time.Time
 	var lost sync.WaitGroup
 	for n := 0; setNumber(t.Context(), client, "counter", n) == nil; n++ {
@@ -154,6 +155,9 @@ func (c *cluster) twoAreLost(t *testing.T) {
 	t.Logf("of %d acknowledged writes, %d are missing", last+1, max(0, last-have))
 	if have < last && acknowledged[last].Sub(acknowledged[have+1]) > time.Second {
 		t.Errorf("the last write is %d, and %d was acknowledged", have, last)
+	}
+	if c.kubectl(t, uid...) != survivor {
+		t.Error("the survivor has lost its Node")
 	}
 	c.podIsScheduled(t)
 	if r := c.drover(t, recovery...); r.Code != 0 || !strings.Contains(r.Stderr, "this recovery was made") {
@@ -241,7 +245,7 @@ func (c *cluster) allAreLost(t *testing.T) {
 	c.refuses(t, "on "+stayer+", these pods were made since the backup, and end: default/late\n", restore...) // not confirmed
 	restore = append(restore, "--confirm="+c.Name)
 	c.killedAt(t, "done kube-master-1/etcd:a cluster of one", restore...)
-	c.refuses(t, "run `drover etcd recover --from FILE` again", "apply", "--auto-approve")
+	c.refuses(t, "run `drover etcd recover --from FILE --survivor kube-master-1` again", "apply", "--auto-approve")
 	r := c.drover(t, restore...)
 	if t.Logf("the restore took %s: %s", r.Took.Round(time.Millisecond), r); r.Code != 0 {
 		t.FailNow()

@@ -74,7 +74,7 @@ func Observation(r Request) (Result, error) {
 		a.warnOfCluster()
 		return a.Result, nil
 	}
-	a.leaveOutLost()
+	leaveOutLost(&a.Result)
 	if err := a.check(r.Renderable); err != nil {
 		return Result{}, err
 	}
@@ -107,7 +107,7 @@ func (a *assessor) check(renderable func(Result) error) (err error) {
 	if a.Scope.Recover != nil { // the members are the operation's concern
 		return a.requireIdentity()
 	}
-	if err := a.refuse(a.checkRecovery()); err != nil {
+	if err := a.refuse(checkRecovery(&a.Result)); err != nil {
 		return err
 	}
 	if err := a.requireIdentity(); err != nil {

@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,7 +12,7 @@ import (
 
 // leaveOutLost takes the masters that were lost in a recovery of etcd out of the inventory and the scope. Until empty
 // machines take their places, the cluster is lived with as if the inventory did not have them.
-func (a *assessor) leaveOutLost() {
+func leaveOutLost(a *Result) {
 	r := a.State.Etcd.Recovery
 	if len(r.LeftOut) == 0 {
 		return
@@ -27,24 +28,24 @@ func (a *assessor) leaveOutLost() {
 
 // checkRecovery refuses a change while a recovery is unfinished, and one that is about a lost master. It names the
 // lost masters as faults.
-func (a *assessor) checkRecovery() error {
+func checkRecovery(a *Result) error {
 	r := a.State.Etcd.Recovery
 	day := r.Latest.When.UTC().Format("2006-01-02")
 	if r.Latest.Unfinished {
-		again := "--from FILE"
+		again := "--from FILE --survivor " + r.Latest.Survivor
 		if r.Latest.From == "" {
 			again = "--lost " + strings.Join(slices.Sorted(maps.Keys(r.Latest.Lost)), " ")
 		}
-		return fmt.Errorf("the recovery of etcd on %s that was begun on %s is not finished\n  fix: run `drover etcd recover %s` again", r.Latest.Survivor, day, again)
+		return fmt.Errorf("the recovery of etcd on %s that was begun on %s is not finished\n  fix: run `drover etcd recover %s` again; `drover help recovery` says how to give it up", r.Latest.Survivor, day, again)
 	}
 	for _, name := range r.LeftOut {
-		fault := fmt.Sprintf("%s was lost in the recovery of %s, and is left out; fix: put an empty machine in its place and run `drover apply`, or delete it from the inventory", name, day)
+		fault := fmt.Sprintf("%s was lost in the recovery of %s, and is left out; fix: put an empty machine in its place and run `drover apply`, or, once its disk is wiped, delete it from the inventory", name, day)
 		if slices.Contains(r.Returned, name) {
 			fault = fmt.Sprintf("%s was lost in the recovery of %s, and is back with the former etcd's data: it must not run; fix: `drover apply` stops it; "+
 				"after `drover reset %[1]s`, which deletes those data, it joins by `drover apply`", name, day)
 		}
-		if a.mayDiffer(name) {
-			return fmt.Errorf("%s", strings.Replace(fault, "; fix:", "\n  fix:", 1))
+		if a.Scope.Replaces(name) || a.Scope.Leaves(name) {
+			return errors.New(strings.Replace(fault, "; fix:", "\n  fix:", 1))
 		}
 		a.Faults = append(a.Faults, fault)
 	}

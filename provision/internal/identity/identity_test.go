@@ -111,7 +111,7 @@ func TestOneClusterNeverTwo(t *testing.T) {
 			err: `the cluster "c" exists according to node, but its masters cannot be asked: m2, m3 could not be reached`},
 		{name: "another cluster's list of masters", node: host{note: "A"},
 			err: `node belong to a cluster "c", but no master named here does: is the list of masters right? ` +
-				"If they lost their disks, see `drover help recovery`"},
+				"If they lost their disks, `drover etcd recover --from FILE` restores a backup on them; see `drover help recovery`"},
 		{name: "etcd data of unknown origin", masters: [3]host{{}, {data: true}, {}},
 			err: "m2: /var/lib/etcd holds the data of an etcd that drover did not make: is it the machine you mean? If the data can go, remove the directory"},
 		{name: "begun, and the keys lost", masters: [3]host{{joining: true, data: true}, {}, {}},
@@ -123,7 +123,7 @@ func TestOneClusterNeverTwo(t *testing.T) {
 		{name: "begun, and a key changed since", masters: [3]host{{keys: "A"}, {keys: "A", without: sa, data: true, joining: true}, {}},
 			err: "a cluster was begun on m2, but not with the keys that m1 holds: run `drover reset m2` and begin again"},
 		{name: "finished, and the keys lost", masters: [3]host{{data: true, note: "A"}, {away: true}, {data: true, note: "A", keys: "A", without: sa}},
-			err: "the cluster exists, but no master that was reached holds all of its keys (/etc/kubernetes/pki): m1: it has no /etc/kubernetes/pki/ca.crt; m3: it has no /etc/kubernetes/pki/sa.key: restore what is missing from a backup of that master"},
+			err: "the cluster exists, but no master that was reached holds all of its keys (/etc/kubernetes/pki): m1: it has no /etc/kubernetes/pki/ca.crt; m3: it has no /etc/kubernetes/pki/sa.key: restore what is missing from a backup of that master, or see `drover help recovery`"},
 		{name: "a host of another cluster", masters: [3]host{member, member, member}, node: host{note: "other"}, err: `: error: node belongs to the cluster "other", not to "c"`},
 		{name: "two clusters of one name", masters: [3]host{member, member, {keys: "B", data: true, note: "B"}}, err: `: error: the hosts belong to 2 different clusters named "c": …`},
 	} {

@@ -100,7 +100,7 @@ func (r *Recover) scope() facts.Scope {
 	if r == nil {
 		return facts.Scope{}
 	}
-	return facts.Scope{Paths: []string{manifests.HAProxyConfigPath}, Trees: []string{lock.EpochDir}}
+	return facts.Scope{Paths: []string{manifests.HAProxyConfigPath, identity.KubeletCert}, Trees: []string{lock.EpochDir}}
 }
 
 // recoveryFinder collects State.Etcd.Recovery.

@@ -86,6 +86,7 @@ if [ -d "$work/new/member" ]; then
 	rm -rf -- "$data/member" # what a start without data has left
 	mv -T -- "$work/new/member" "$data/member" && sync -f "$data" || exit 74
 fi
+[ -d "$data/member/wal" ] || die "the recovered data are missing from $data/member; the former ones are in $before"
 rm -rf -- "$work"
 for u; do
 	if systemctl is-enabled --quiet "$u" 2>/dev/null; then

@@ -88,6 +88,9 @@ func TestRefusals(t *testing.T) {
 		{lost("m2", "m3"), "d--", func(s *observed.State) { s.Etcd.Status.Members[0].Learner = true }, "no master is left"},
 		{from("prod", "3.6.0"), "dee", nil, "m1 still has etcd's data"},
 		{from("prod", "3.6.0"), "ee-", nil, "m3 (10.0.0.3) does not answer"},
+		{from("prod", "3.6.0"), "ede", func(s *observed.State) {
+			s.Etcd.Recovery.Latest = identity.Recovery{Number: 1, Survivor: "m2", From: "digest", Unfinished: true}
+		}, "add --survivor m2"},
 		{from("test", "3.6.0"), "eee", nil, `the backup is of the cluster "test"`},
 		{from("prod", "3.7.0"), "eee", nil, "made by etcd 3.7, and m1 would run etcd 3.6.16"},
 		{from("prod", "3.6.0"), "eee", func(s *observed.State) {

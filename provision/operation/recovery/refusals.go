@@ -44,6 +44,9 @@ func (r *recovering) check() error {
 	if err != nil {
 		return err
 	}
+	if r.goesOn && name != latest.Survivor {
+		return fmt.Errorf("this recovery was begun on %s\n  fix: add --survivor %[1]s", latest.Survivor)
+	}
 	r.survivor, _ = r.in.Cluster.Host(name)
 	if _, reached := r.in.Observed.Probes[name]; !reached || r.survivor.Role != inventory.RoleMaster {
 		return fmt.Errorf("%s cannot become the cluster: it is no master of the inventory that was reached and is not lost", name)
@@ -66,7 +69,7 @@ func (r *recovering) checkLost() error {
 		switch {
 		case before:
 		case reached && (identity.HasNote(probe) || identity.HasEtcdData(probe)):
-			return fmt.Errorf("%s is not lost: drover has logged in there\n  fix: if its etcd has stopped, `drover apply` starts it; if it is beyond repair, power it off, or leave it out of --lost to have it stopped", name)
+			return fmt.Errorf("%s is not lost: drover has logged in there\n  fix: if its etcd has stopped, `drover apply` starts it; if it is beyond repair, power it off", name)
 		case !reached && !slices.ContainsFunc(r.seen.Gone, func(m observed.Gone) bool { return m.Name == name }):
 			return fmt.Errorf("neither the inventory nor the cluster has a master %q", name)
 		}
@@ -104,7 +107,7 @@ func (r *recovering) findSurvivor() (string, error) {
 	case len(left) == 0:
 		return "", errors.New("no master is left that has etcd's data\n  fix: `drover etcd recover --from FILE` restores a backup")
 	case 2*len(left) > voters:
-		return "", fmt.Errorf("%s of %d masters still have etcd's data, which is enough for a quorum\n  fix: `drover apply` starts their etcd, and `drover status` says what else is wrong",
+		return "", fmt.Errorf("%s of %d masters still have etcd's data, which is enough for a quorum\n  fix: `drover apply` starts their etcd; if the data of one are damaged, power it off and add it to --lost",
 			strings.Join(left, ", "), voters)
 	case slices.Contains(left, r.Survivor):
 		return r.Survivor, nil
