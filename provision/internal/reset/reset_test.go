@@ -44,7 +44,7 @@ func TestOf(t *testing.T) {
 	if d := cmp.Diff([]string{
 		manifests.EtcdJoinPath, pki.CAs()[0].Cert.Path, cert.Cert.Path, cert.Key.Path,
 		pki.Dir + "/kube-proxy.crt", pki.Dir + "/kube-proxy.key", // of an earlier drover
-		manifests.SysctlPath, manifests.KubeletConfigPath,
+		manifests.SysctlPath, "/var/lib/drover/recovery.drover", manifests.KubeletConfigPath,
 	}, h.Files); d != "" {
 		t.Error(d)
 	}
