@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/details"
@@ -165,11 +166,22 @@ func (c *Client) Checks(p *Plan) []readiness.PlanCheck {
 	if p.found.Scope.AnyState { // a reset must work in any state, so capacity and preflight are not checked
 		return checks
 	}
-	all := readiness.PlanChecks(c.source(p.found.Cluster), p.found, p.proposal.Wanted)
-	if r := p.found.Scope.Recover; r != nil { // only a machine that a backup is restored on has to be checked
-		all = slices.DeleteFunc(all, func(k readiness.PlanCheck) bool { return r.Keys == nil || k.Name != "preflight" })
+	if p.found.Scope.Recover != nil {
+		return append(checks, c.recoveryChecks(p)...)
 	}
-	return append(checks, all...)
+	return append(checks, readiness.PlanChecks(c.source(p.found.Cluster), p.found, p.proposal.Wanted)...)
+}
+
+// recoveryChecks returns the preflight of the empty machine that a backup is to be restored on, as the only master.
+// Nothing else may hold up a recovery. Once that has begun, the preflight would take the restored data for another etcd's.
+func (c *Client) recoveryChecks(p *Plan) []readiness.PlanCheck {
+	found := p.found
+	if found.State.Phase == identity.Existing || found.State.Etcd.Recovery.Latest.Unfinished {
+		return nil
+	}
+	found.Cluster = found.Cluster.Without(func(h inventory.Host) bool { return h.Role == inventory.RoleMaster && !found.Scope.Targets[h.Name] })
+	checks := readiness.PlanChecks(c.source(found.Cluster), found, p.proposal.Wanted)
+	return slices.DeleteFunc(checks, func(k readiness.PlanCheck) bool { return k.Name != "preflight" })
 }
 
 // Bootstraps reports whether the plan creates a cluster on empty hosts.
