@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 
@@ -42,15 +41,14 @@ type Backup struct {
 // are encrypted on their way from the master, and reach the local disk in no other form.
 func (l *Lock) Backup(s LockState, r BackupRequest) (Backup, error) {
 	l.recordStart()
-	out, err := l.backup(l.Context(), s.unconnected, r)
+	out, err := l.backup(l.Context(), l.unusable(s), r)
 	l.run.Outcome = outcomeOf(l.Context(), err)
 	return out, err
 }
 
-func (l *Lock) backup(ctx context.Context, unconnected map[string]error, r BackupRequest) (out Backup, err error) {
+func (l *Lock) backup(ctx context.Context, unusable map[string]error, r BackupRequest) (out Backup, err error) {
 	c, now := l.client, l.client.options.Now()
-	out = Backup{SchemaVersion: 1, Unreachable: map[string]error{}}
-	maps.Copy(out.Unreachable, unconnected)
+	out = Backup{SchemaVersion: 1, Unreachable: unusable}
 	if out.File, err = backupPath(r.To, c.cluster.Name+now.UTC().Format("-20060102T150405Z")+snapshot.BackupSuffix); err != nil {
 		return out, err
 	}

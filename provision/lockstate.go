@@ -27,21 +27,23 @@ type LockState struct {
 // ReadLock connects to the masters and reads the lock. It changes nothing and needs no cluster.
 func (c *Client) ReadLock(ctx context.Context) LockState {
 	s := LockState{Cluster: c.cluster.Name, unconnected: c.fleet.ConnectAll(ctx, c.cluster.KubeMasters, nil, nil)}
-	var unread map[string]error
-	s.recovery, unread = c.source(c.cluster).ReadRecovery(ctx)
-	maps.Copy(s.unconnected, unread)
+	s.recovery = c.recovery(ctx, s.unconnected)
 	s.State, s.Unreachable = s.lockMasters(c).Show(ctx), maps.Clone(s.unconnected)
 	maps.Copy(s.Unreachable, s.Failed)
 	return s
 }
 
+// recovery reads which masters a recovery of etcd has lost, if some are unreachable: those do not count for the lock.
+func (c *Client) recovery(ctx context.Context, unreachable map[string]error) (r observed.Recovery) {
+	if len(unreachable) > 0 {
+		r, _ = c.source(c.cluster).ReadRecovery(ctx) // a master that cannot be read may still store the lock
+	}
+	return r
+}
+
 // showLock reads the lock from the masters that are connected.
 func (c *Client) showLock(ctx context.Context, unreachable map[string]error) lock.State {
-	var recovery observed.Recovery
-	if len(unreachable) > 0 { // they may be lost, and then do not count
-		recovery, _ = c.source(c.cluster).ReadRecovery(ctx)
-	}
-	return c.lockMasters(recovery, unreachable, nil).Show(ctx)
+	return c.lockMasters(c.recovery(ctx, unreachable), unreachable, nil).Show(ctx)
 }
 
 // ConnectAll connects to all hosts, so that Lock.Fence reaches them. It returns s with the connection errors

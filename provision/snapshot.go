@@ -3,6 +3,7 @@ package provision
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/snapshot"
@@ -23,9 +24,17 @@ type Snapshot struct {
 // not be reached.
 func (l *Lock) Snapshot(s LockState, to string) (Snapshot, error) {
 	l.recordStart()
-	out, err := l.takeSnapshot(l.Context(), s.unconnected, to)
+	out, err := l.takeSnapshot(l.Context(), l.unusable(s), to)
 	l.run.Outcome = outcomeOf(l.Context(), err)
 	return out, err
+}
+
+// unusable returns the error of each master that no snapshot may be taken on. Lost masters that have come back may
+// have a quorum of their own.
+func (l *Lock) unusable(s LockState) map[string]error {
+	_, errs := l.client.source(l.client.cluster).ReadRecovery(l.Context())
+	maps.Copy(errs, s.unconnected)
+	return errs
 }
 
 // takeSnapshot tries the masters in order until one succeeds.

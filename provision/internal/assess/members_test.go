@@ -13,6 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/remove"
 )
@@ -69,7 +70,7 @@ func TestWhoIsToGoIsNotKept(t *testing.T) {
 			t.Errorf("%s, named: %d neighbors", name, got)
 		}
 		unlisted := &inventory.Cluster{KubeNodes: named.KubeNodes[:1]}
-		kept := desired.Kept{Members: (&assessor{Result: Result{Scope: test.task.Scope(unlisted, nil)}}).staying([]cluster.Machine{gone})}
+		kept := desired.Kept{Members: (&assessor{Result: Result{Scope: test.task.Scope(unlisted, nil), State: &observed.State{}}}).staying([]cluster.Machine{gone})}
 		if got := len(kept.Peering(unlisted, f5).Neighbors); got != test.want {
 			t.Errorf("%s, not named: %d neighbors", name, got)
 		}
