@@ -108,7 +108,8 @@ func (r *recovering) data(needs []plan.ID) resource.Step {
 		if err != nil {
 			return err
 		}
-		if _, replaced := now.Dirs[before]; r.From != nil && !replaced {
+		_, replaced := now.Dirs[before]
+		if r.From != nil && !replaced {
 			snapshot, err := r.From.file.Snapshot()
 			if err != nil {
 				return err
@@ -121,7 +122,7 @@ func (r *recovering) data(needs []plan.ID) resource.Step {
 		if err := r.member.Replace(ctx, survivor, r.in.Desired.Now()); err != nil {
 			return err
 		}
-		if identity.HasEtcdData(r.in.Observed.Probes[r.survivor.Name]) {
+		if r.From == nil || !replaced && identity.HasEtcdData(r.in.Observed.Probes[r.survivor.Name]) {
 			w.AddNote(fmt.Sprintf("%s keeps its former data in %s: delete them when the cluster is well", r.survivor.Name, before))
 		}
 		return nil
