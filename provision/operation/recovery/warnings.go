@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/versions"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -88,6 +89,11 @@ func (r *recovering) warnOfBackup() {
 	}
 	if len(distrust) > 0 {
 		r.warnf("%s has another %s than the backup: if the CA was rotated since, such a host must be reset and join again", listing.Short(distrust, mostNamed), ca)
+	}
+	c := r.in.Cluster
+	if recorded := r.in.Observed.Probes[r.survivor.Name].Texts[versions.Path] != ""; !recorded && !(c.Calico.Where.Written("version") && c.CoreDNS.Where.Written("version")) {
+		r.warnf("only the masters knew the versions of Calico and CoreDNS. The next apply runs %s and %s: if the cluster had others, write them into the inventory first",
+			c.Calico.Version, c.CoreDNS.Version)
 	}
 	if len(contents.Unreadable) > 0 {
 		r.warnf("no key of the backup decrypts the Secrets %s: the API server does not become ready with them", listing.Short(contents.Unreadable, mostNamed))
