@@ -205,6 +205,17 @@ func (c *cluster) defragmentedInTurn(t *testing.T) {
 
 // applyEveryMinute runs `drover apply` as Puppet does, until end is called. No run may restart or delete anything.
 func (c *cluster) applyEveryMinute(t *testing.T) (end func()) {
+	return everyMinute(t, func(context.Context) {
+		r := c.drover(t, "apply", "--auto-approve")
+		t.Logf("Puppet's apply: exit %d: %s", r.Code, lastLine(r.Stdout))
+		if strings.Contains(r.Stdout, " to restart") || strings.Contains(r.Stdout, " to delete") {
+			t.Error(r)
+		}
+	})
+}
+
+// everyMinute calls do once a minute, until end is called or the test ends.
+func everyMinute(t *testing.T, do func(context.Context)) (end func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var runs sync.WaitGroup
 	runs.Go(func() {
@@ -213,11 +224,7 @@ func (c *cluster) applyEveryMinute(t *testing.T) (end func()) {
 			case <-ctx.Done():
 				return
 			case <-tick:
-			}
-			r := c.drover(t, "apply", "--auto-approve")
-			t.Logf("Puppet's apply: exit %d: %s", r.Code, lastLine(r.Stdout))
-			if strings.Contains(r.Stdout, " to restart") || strings.Contains(r.Stdout, " to delete") {
-				t.Error(r)
+				do(ctx)
 			}
 		}
 	})

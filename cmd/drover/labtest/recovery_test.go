@@ -25,14 +25,14 @@ import (
 // not notice, and the commands of Puppet's exec run every minute. The steps go on from each other.
 func TestRecovery(t *testing.T) {
 	if !labkit.Soak() {
-		t.Skip("only with DROVER_SOAK: it takes a quarter of an hour")
+		t.Skip("only with DROVER_SOAK: it takes over ten minutes")
 	}
 	c := begin(t, recoveryLab, shape{Masters: 3, Nodes: 2, Routers: 2})
 	c.bootstrap(t)
 	c.deploy(t, 4, 2)
 	c.kubectl(t, "create", "secret", "generic", "kept", "--from-literal=word=early")
 	endClients := c.clients(t)
-	defer c.everyMinute(t)()
+	defer c.puppetExec(t)()
 	running := c.webProcesses(t)
 	for _, step := range []struct {
 		name string
@@ -56,24 +56,14 @@ func TestRecovery(t *testing.T) {
 	}
 }
 
-// everyMinute runs what Puppet's exec runs: check and, unless that finds all well, apply.
-func (c *cluster) everyMinute(t *testing.T) (stop func()) {
-	ctx, cancel := context.WithCancel(t.Context())
-	var runs sync.WaitGroup
-	runs.Go(func() {
-		for tick := time.Tick(time.Minute); ; {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick:
-			}
-			if labkit.Command(ctx, os.Getenv("DROVER"), "-i", c.path(), "check").Run() != nil {
-				out, err := labkit.Command(ctx, os.Getenv("DROVER"), "-i", c.path(), "apply", "--non-interactive", "--lock-wait=30s").CombinedOutput()
-				t.Logf("%s Puppet's apply: %v: %s", time.Now().Format(time.TimeOnly), err, lastLine(string(out)))
-			}
+// puppetExec runs what Puppet's exec runs, every minute: check and, unless that finds all well, apply.
+func (c *cluster) puppetExec(t *testing.T) (end func()) {
+	return everyMinute(t, func(ctx context.Context) {
+		if labkit.Command(ctx, os.Getenv("DROVER"), "-i", c.path(), "check").Run() != nil {
+			out, err := labkit.Command(ctx, os.Getenv("DROVER"), "-i", c.path(), "apply", "--non-interactive", "--lock-wait=30s").CombinedOutput()
+			t.Logf("%s Puppet's apply: %v: %s", time.Now().Format(time.TimeOnly), err, lastLine(string(out)))
 		}
 	})
-	return func() { cancel(); runs.Wait() }
 }
 
 // waited adds the flag by which a command waits for Puppet's apply.
