@@ -66,7 +66,7 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 		defer peers.End(ctx)
 	}
 	e := engine.Engine{
-		Resources: byID, Env: resource.Env{Hosts: writers, Cluster: api, Releases: releases, Peers: peers},
+		Resources: byID, Env: resource.Env{Hosts: writers, Cluster: api, Releases: releases, Peers: peers, NoWrites: etcdAlarm(api)},
 		Sink: sink, Now: c.options.Now, PerHost: c.options.PerHost, Grace: c.options.Grace, Look: source.Probe, ProbeScript: source.Script,
 		Optional: desired.OfController,
 	}

@@ -2,7 +2,11 @@ package provision
 
 import (
 	"context"
+	"errors"
+	"sync"
+	"time"
 
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/quota"
 	"github.com/droverctl/drover/provision/report"
 )
@@ -16,4 +20,23 @@ func likelyCause(ctx context.Context, p *Plan, r report.Report) string {
 		return ""
 	}
 	return quota.AlarmWithFix
+}
+
+// etcdAlarm returns a check that fails while etcd raises NOSPACE. A run that went on waiting for a write would keep
+// the lock from `drover etcd defrag`. The waits of all hosts share an answer for a second.
+func etcdAlarm(api *cluster.Client) func(context.Context) error {
+	var mu sync.Mutex
+	var asked time.Time
+	var full bool
+	return func(ctx context.Context) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Since(asked) > time.Second && len(api.Masters) > 0 {
+			full, asked = api.Masters[0].EtcdFull(ctx, api.Bundle, api.Now()), time.Now()
+		}
+		if full {
+			return errors.New(quota.Alarm)
+		}
+		return nil
+	}
 }

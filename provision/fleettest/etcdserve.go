@@ -39,6 +39,10 @@ func newEtcd(f *Fleet, h *Host) http.Handler {
 			_, _ = w.Write([]byte(`{"health":"false","reason":"RAFT NO LEADER"}`))
 			return
 		}
+		if f.etcds.space.full() && r.URL.Query().Get("exclude") != "NOSPACE" {
+			_, _ = w.Write([]byte(`{"health":"false","reason":"ALARM NOSPACE"}`))
+			return
+		}
 		_, _ = w.Write([]byte(`{"health":"true"}`))
 	})
 }

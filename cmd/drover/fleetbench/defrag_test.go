@@ -86,3 +86,13 @@ func TestDefrag(t *testing.T) {
 		sent(t, nil)
 	})
 }
+
+// Under the alarm no node can report that it is Ready. A run that waited for that would keep the lock from the command
+// that ends the alarm.
+func TestNoWaitWhileEtcdIsFull(t *testing.T) {
+	t.Parallel()
+	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
+	f.ReportNotReady("kube-node-1")
+	f.FillEtcd(0, fleettest.EtcdQuota, pb.AlarmType_NOSPACE)
+	says(t, said(t, f, 1, "apply", "--auto-approve"), "all nodes to be Ready", "waiting is of no use", "fix: `drover etcd defrag`")
+}

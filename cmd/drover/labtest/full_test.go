@@ -90,7 +90,10 @@ func (c *cluster) fillAndMend(t *testing.T) {
 		s := c.shape
 		s.EtcdArgs = etcdQuota(mib)
 		c.set(t, s)
-		c.apply(t)
+		// Under the alarm no pod can report that it is Ready again.
+		if r := c.drover(t, "apply", "--auto-approve"); r.Code != 0 && !strings.Contains(r.Stdout+r.Stderr, "waiting is of no use: etcd raises NOSPACE") {
+			t.Fatal(r)
+		}
 	}
 	setQuota(16) // the objects that filled the former quota may just fit it without the free pages
 	c.shows(t, defrag, 1, "etcd is still full", "quota-backend-bytes")

@@ -55,7 +55,7 @@ func (b *builder) addresses() resource.Step {
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			return wait.For(ctx, wait.Condition{
-				What: "the API to accept the addresses of the hosts", Limit: nodeLimit,
+				What: "the API to accept the addresses of the hosts", Limit: nodeLimit, Obstacle: w.NoWrites,
 				Check: func(ctx context.Context) error {
 					api, err := w.Cluster.API(ctx)
 					if err != nil {

@@ -257,7 +257,7 @@ func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 			}
 			blocked := blockage{c: b.Cluster, f5: f5, signed: b.signed(f5)}
 			return wait.For(ctx, wait.Condition{
-				What: fmt.Sprintf("%s to have its sessions and routes", f5.Name), Limit: sessionLimit, Every: time.Second,
+				What: fmt.Sprintf("%s to have its sessions and routes", f5.Name), Limit: sessionLimit, Every: time.Second, Obstacle: w.NoWrites,
 				Check: func(ctx context.Context) error {
 					snap, err := facts.RoutingShell(ctx, shell)
 					if err != nil {

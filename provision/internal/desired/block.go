@@ -103,7 +103,7 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 				return err
 			}
 			err = wait.For(ctx, wait.Condition{
-				What: "a pod on " + h.Name + " to get an address", Limit: 2 * time.Minute, Every: 300 * time.Millisecond,
+				What: "a pod on " + h.Name + " to get an address", Limit: 2 * time.Minute, Every: 300 * time.Millisecond, Obstacle: w.NoWrites,
 				Check: func(ctx context.Context) error {
 					blocks, err := w.Cluster.Blocks(ctx)
 					if err == nil && len(blocks.Announced(h.Name)) == 0 {
@@ -141,7 +141,7 @@ func (b *builder) verifyNeeds(h inventory.Host) []plan.ID {
 // ready waits until a node is Ready.
 func ready(ctx context.Context, w resource.Env, name string) error {
 	return wait.For(ctx, wait.Condition{
-		What: name + " to be Ready", Limit: readyLimit, Every: time.Second,
+		What: name + " to be Ready", Limit: readyLimit, Every: time.Second, Obstacle: w.NoWrites,
 		Check: func(ctx context.Context) error { return w.Cluster.NodesReady(ctx, name) },
 	}, w.Waiting)
 }

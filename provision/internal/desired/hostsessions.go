@@ -83,7 +83,7 @@ func (h hostSessions) renewed(ctx context.Context, w resource.Env, what string, 
 	pending := slices.Sorted(maps.Keys(h))
 	var since time.Time // since when all have been new
 	return wait.For(ctx, wait.Condition{
-		What: what, Limit: limit, Every: time.Second,
+		What: what, Limit: limit, Every: time.Second, Obstacle: w.NoWrites,
 		Check: func(ctx context.Context) error {
 			now, err := readSessions(ctx, w, pending)
 			if err != nil {

@@ -246,7 +246,7 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 			// which has no clients yet.
 			want.Excluded = !b.NewCluster()
 			err := wait.For(ctx, wait.Condition{
-				What: "the API to accept Node " + h.Name, Limit: nodeLimit,
+				What: "the API to accept Node " + h.Name, Limit: nodeLimit, Obstacle: w.NoWrites,
 				Check: func(ctx context.Context) error {
 					api, err := w.Cluster.API(ctx)
 					if err != nil {

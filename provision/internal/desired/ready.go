@@ -11,6 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -45,7 +46,7 @@ func nodeReady(node string, joining func() bool, asBefore bool) func(context.Con
 			return nil
 		}
 		sick := asBefore && errors.As(api.NodesReady(ctx, node), new(*kube.NotReadyError))
-		return func(ctx context.Context) error {
+		return wait.Unless(w.NoWrites, func(ctx context.Context) error {
 			now, api, err := heard(ctx)
 			if err != nil {
 				return err
@@ -57,7 +58,7 @@ func nodeReady(node string, joining func() bool, asBefore bool) func(context.Con
 				return nil
 			}
 			return api.NodesReady(ctx, node)
-		}
+		})
 	}
 }
 
@@ -104,7 +105,7 @@ func (b *builder) gates() {
 	}
 	// Anew replaces Check if the API was down during planning, because it may then report outdated states.
 	b.add(resource.Gate{Name: gateNodes, What: "all nodes to be Ready", Limit: readyLimit, Needs: append(kubelets, b.calicoIDs()...),
-		Check: ready, Anew: afterHeartbeats(names, leaseVersions, ready), Explain: b.unreadyNodes})
+		Reported: true, Check: ready, Anew: afterHeartbeats(names, leaseVersions, ready), Explain: b.unreadyNodes})
 }
 
 // etcdGate adds the wait for etcd to be healthy on all masters, except those in but.

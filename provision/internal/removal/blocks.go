@@ -33,7 +33,7 @@ func blocksGone(name string, needs ...plan.ID) resource.Step {
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			return wait.For(ctx, wait.Condition{
-				What: "Calico's controllers to release the address blocks of " + name, Limit: releaseLimit, Every: time.Second,
+				What: "Calico's controllers to release the address blocks of " + name, Limit: releaseLimit, Every: time.Second, Obstacle: w.NoWrites,
 				Check: func(ctx context.Context) error {
 					blocks, err := w.Cluster.Blocks(ctx)
 					if err == nil && len(blocks[name]) > 0 {

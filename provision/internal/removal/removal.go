@@ -314,7 +314,7 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 				return err
 			}
 			return wait.For(ctx, wait.Condition{
-				What: "Node " + name + " and its pods to be gone", Limit: 2 * time.Minute, Every: 300 * time.Millisecond,
+				What: "Node " + name + " and its pods to be gone", Limit: 2 * time.Minute, Every: 300 * time.Millisecond, Obstacle: w.NoWrites,
 				Check: func(ctx context.Context) error {
 					state, err := nodeState(ctx, w.Cluster, name)
 					if err != nil {

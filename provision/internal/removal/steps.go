@@ -256,7 +256,7 @@ func (d Drain) perform(ctx context.Context, w resource.Env, node string, life fu
 		return err
 	}
 	err = wait.For(ctx, wait.Condition{
-		What: "the pods on " + node + " to go", Limit: d.Limit, Every: time.Second,
+		What: "the pods on " + node + " to go", Limit: d.Limit, Every: time.Second, Obstacle: w.NoWrites,
 		Check: func(ctx context.Context) error {
 			api, err := w.Cluster.API(ctx)
 			if err != nil {
@@ -277,7 +277,7 @@ func (d Drain) perform(ctx context.Context, w resource.Env, node string, life fu
 		return err
 	}
 	return wait.For(ctx, wait.Condition{
-		What: "the pods that were moved off " + node + " to be ready elsewhere", Limit: d.Limit, Every: time.Second,
+		What: "the pods that were moved off " + node + " to be ready elsewhere", Limit: d.Limit, Every: time.Second, Obstacle: w.NoWrites,
 		Check: func(ctx context.Context) error {
 			api, err := w.Cluster.API(ctx)
 			if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/cluster"
@@ -28,6 +29,8 @@ type Gate struct {
 	// has just come back may report outdated state, which Check could accept. Anew is called once per wait. If it
 	// is nil, Check is used.
 	Anew func() func(ctx context.Context, c *cluster.Client) error
+	// Reported means that kubelets and controllers report the condition by writes to the API.
+	Reported bool
 	// Explain returns details when the condition is not met. It may be nil.
 	Explain func(ctx context.Context, w Env) string
 }
@@ -66,10 +69,14 @@ func (g Gate) Apply(ctx context.Context, w Env, c plan.Change) error {
 	if g.Anew != nil && c.Action == plan.Look { // Look: the cluster could not be observed during planning
 		check = g.Anew()
 	}
-	return wait.For(ctx, wait.Condition{
+	condition := wait.Condition{
 		What: g.What, Limit: g.Limit, Every: 300 * time.Millisecond,
 		Check: func(ctx context.Context) error { return check(ctx, w.Cluster) },
-	}, w.Waiting)
+	}
+	if g.Reported {
+		condition.Obstacle = w.NoWrites
+	}
+	return wait.For(ctx, condition, w.Waiting)
 }
 
 // Evidence explains why the condition is not met.
@@ -107,6 +114,26 @@ type Step struct {
 	Perform func(ctx context.Context, w Env, c plan.Change) error
 	// Explain returns details when the step fails. It may be nil.
 	Explain func(ctx context.Context, w Env) string
+}
+
+// Once returns a step that is pending until this run has performed it: only doing it shows that it is done. Until then
+// its state is before, which may be nil. perform checks its own result.
+func Once(id plan.ID, before, want plan.State, needs []plan.ID, perform func(context.Context, Env) error) Step {
+	var done atomic.Bool
+	return Step{
+		ID: id, Needs: needs, Want: want,
+		ReadState: func(context.Context, Observation) (plan.State, error) {
+			if done.Load() {
+				return want, nil
+			}
+			return before, nil
+		},
+		Perform: func(ctx context.Context, w Env, _ plan.Change) error {
+			err := perform(ctx, w)
+			done.Store(err == nil)
+			return err
+		},
+	}
 }
 
 // Item returns the wanted outcome of the step.

@@ -102,6 +102,9 @@ type Env struct {
 	InlineProbe *InlineProbe
 	// InputsChanged means that this run has changed a file or binary that the resource reads when it starts.
 	InputsChanged bool
+	// NoWrites returns an error while the API is known to refuse all writes. It is the Obstacle of waits for what
+	// only a write brings about, such as a Ready pod. It may be nil.
+	NoWrites func(context.Context) error
 	// Waiting receives progress messages while a change waits for a condition.
 	Waiting func(string)
 	// Note receives remarks for the user. It may be nil.

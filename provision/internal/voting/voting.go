@@ -32,26 +32,13 @@ func SnapshotID(master string) plan.ID {
 // joins or leaves. Members for which "but" returns true do not store the snapshot, because they are about to be
 // removed. needs are the steps that must be done first.
 func Snapshot(before string, now func() time.Time, but func(etcd.Member) bool, needs ...plan.ID) resource.Step {
-	var taken bool // true once this run has taken it
-	want := plan.State{"snapshot": "verified"}
-	return resource.Step{
-		ID: SnapshotID(before), Needs: needs, Want: want,
-		ReadState: func(context.Context, resource.Observation) (plan.State, error) {
-			if !taken {
-				return nil, nil
-			}
-			return want, nil
-		},
-		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
-			t, err := take(ctx, w.Cluster, w.Host, now(), but)
-			if err != nil {
-				return err
-			}
-			taken = true
+	return resource.Once(SnapshotID(before), nil, plan.State{"snapshot": "verified"}, needs, func(ctx context.Context, w resource.Env) error {
+		t, err := take(ctx, w.Cluster, w.Host, now(), but)
+		if err == nil {
 			w.AddNote("a snapshot of etcd was saved on " + t.String())
-			return nil
-		},
-	}
+		}
+		return err
+	})
 }
 
 // take takes a snapshot of etcd on one of the masters. Masters without a connection are skipped.

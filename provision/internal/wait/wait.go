@@ -22,7 +22,13 @@ type Condition struct {
 	// Check returns nil if the condition is met, or else the reason why not. Its context ends with
 	// the limit.
 	Check func(ctx context.Context) error
+	// Obstacle returns an error if something is known to keep the condition from being met. That ends the wait. It
+	// is asked after every five seconds of waiting, and may be nil.
+	Obstacle func(ctx context.Context) error
 }
+
+// obstacleEvery is how often Condition.Obstacle is asked.
+const obstacleEvery = 5 * time.Second
 
 // TimeoutError is returned when a condition was not met within its limit.
 type TimeoutError struct {
@@ -50,6 +56,22 @@ type permanentError struct{ err error }
 func (e *permanentError) Error() string { return e.err.Error() }
 func (e *permanentError) Unwrap() error { return e.err }
 
+// Unless returns check with an obstacle, as in Condition. obstacle may be nil.
+func Unless(obstacle, check func(context.Context) error) func(context.Context) error {
+	asked := time.Now()
+	return func(ctx context.Context) error {
+		err := check(ctx)
+		if err == nil || obstacle == nil || time.Since(asked) < obstacleEvery {
+			return err
+		}
+		if why := obstacle(ctx); why != nil {
+			return Permanent(fmt.Errorf("%w; waiting is of no use: %w", err, why))
+		}
+		asked = time.Now()
+		return err
+	}
+}
+
 // For repeats the check of c until it succeeds. If the limit passes, it returns a *TimeoutError. If
 // ctx ends first, the error wraps the cause. progress may be nil; it is called with the reason
 // whenever that changes.
@@ -60,6 +82,7 @@ func For(ctx context.Context, c Condition, progress func(string)) error {
 	if c.Every <= 0 {
 		c.Every = 500 * time.Millisecond
 	}
+	c.Check = Unless(c.Obstacle, c.Check)
 	start := time.Now()
 	limited, cancel := context.WithTimeout(ctx, c.Limit)
 	defer cancel()

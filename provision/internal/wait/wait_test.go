@@ -51,6 +51,22 @@ func TestMetLaterIsSeenWithinOnePause(t *testing.T) {
 	})
 }
 
+func TestAnObstacleEndsTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start, full := time.Now(), errors.New("etcd is full")
+		c := Condition{What: "x", Limit: time.Hour, Check: notYet(time.Hour, errors.New("not Ready")), Obstacle: func(context.Context) error {
+			if time.Since(start) < time.Minute {
+				return nil
+			}
+			return full
+		}}
+		err := For(t.Context(), c, nil)
+		if took := time.Since(start); !errors.Is(err, full) || !strings.Contains(err.Error(), "not Ready") || took > time.Minute+2*obstacleEvery {
+			t.Errorf("after %s: %v", took, err)
+		}
+	})
+}
+
 func TestFirstPausesAreShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()

@@ -25,23 +25,15 @@ const settleLimit = 2 * time.Minute
 // step returns a step that is pending until this run has performed it. reason is shown in the plan. do checks its own
 // result.
 func step(kind, name, reason string, do func(context.Context, run) error, needs ...plan.ID) resource.Step {
-	state, want := plan.State{"done": reason}, plan.State{"done": "yes"}
-	return resource.Step{
-		ID: plan.NewID(plan.ClusterHost, kind, name), Needs: needs, Want: want,
-		ReadState: func(context.Context, resource.Observation) (plan.State, error) { return state, nil },
-		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
-			client, err := w.Cluster.Etcd()
-			if err != nil {
-				return err
-			}
-			defer client.Close()
-			if err := do(ctx, run{w, client}); err != nil {
-				return err
-			}
-			state = want
-			return nil
-		},
-	}
+	id := plan.NewID(plan.ClusterHost, kind, name)
+	return resource.Once(id, plan.State{"done": reason}, plan.State{"done": "yes"}, needs, func(ctx context.Context, w resource.Env) error {
+		client, err := w.Cluster.Etcd()
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		return do(ctx, run{w, client})
+	})
 }
 
 // run is what a step works with.

@@ -17,25 +17,6 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// once returns a step that every run of an unfinished recovery performs, because only doing it shows that it is done.
-func once(id plan.ID, want plan.State, needs []plan.ID, perform func(context.Context, resource.Env) error) resource.Step {
-	var done bool
-	return resource.Step{
-		ID: id, Needs: needs, Want: want,
-		ReadState: func(context.Context, resource.Observation) (plan.State, error) {
-			if !done {
-				return nil, nil
-			}
-			return want, nil
-		},
-		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
-			err := perform(ctx, w)
-			done = err == nil
-			return err
-		},
-	}
-}
-
 // write writes the record on the survivor.
 func (r *recovering) write(ctx context.Context, w resource.Env, unfinished bool) error {
 	record := r.member.Recovery
@@ -46,7 +27,7 @@ func (r *recovering) write(ctx context.Context, w resource.Env, unfinished bool)
 // begun returns the step that records the recovery as unfinished. A lost master may have come back while the operator
 // read the plan, so it listens once more.
 func (r *recovering) begun() resource.Step {
-	return once(plan.NewID(r.survivor.Name, "recovery", "begun"), plan.State{"recorded": "yes"}, nil, func(ctx context.Context, w resource.Env) error {
+	return resource.Once(plan.NewID(r.survivor.Name, "recovery", "begun"), nil, plan.State{"recorded": "yes"}, nil, func(ctx context.Context, w resource.Env) error {
 		if !r.goesOn {
 			if err := r.stillLost(ctx, w.Cluster); err != nil {
 				return err
@@ -98,7 +79,7 @@ func (r *recovering) data(needs []plan.ID) resource.Step {
 	if r.From != nil {
 		from = "the backup"
 	}
-	s := once(plan.NewID(r.survivor.Name, "etcd", "a cluster of one, from "+from), plan.State{"data": "replaced"}, needs, func(ctx context.Context, w resource.Env) error {
+	s := resource.Once(plan.NewID(r.survivor.Name, "etcd", "a cluster of one, from "+from), nil, plan.State{"data": "replaced"}, needs, func(ctx context.Context, w resource.Env) error {
 		survivor, err := w.Host(r.survivor.Name)
 		if err != nil {
 			return err
@@ -158,7 +139,7 @@ func (r *recovering) serves(after []plan.ID) resource.Gate {
 // sending requests there, and new machines can join under these names. Only the survivor's own kubelet keeps its Node.
 func (r *recovering) nodesDeleted(needs ...plan.ID) resource.Step {
 	id := plan.NewID(plan.ClusterHost, "nodes", "of the former masters")
-	return once(id, plan.State{"Nodes": "deleted"}, needs, func(ctx context.Context, w resource.Env) error {
+	return resource.Once(id, nil, plan.State{"Nodes": "deleted"}, needs, func(ctx context.Context, w resource.Env) error {
 		nodes, err := w.Cluster.NodeStates(ctx)
 		if err != nil {
 			return err
@@ -188,7 +169,7 @@ func (r *recovering) nodesDeleted(needs ...plan.ID) resource.Step {
 
 // finished returns the step that lets other commands change the cluster again.
 func (r *recovering) finished(needs ...plan.ID) resource.Step {
-	return once(plan.NewID(r.survivor.Name, "recovery", "finished"), plan.State{"recorded": "yes"}, needs, func(ctx context.Context, w resource.Env) error {
+	return resource.Once(plan.NewID(r.survivor.Name, "recovery", "finished"), nil, plan.State{"recorded": "yes"}, needs, func(ctx context.Context, w resource.Env) error {
 		return r.write(ctx, w, false)
 	})
 }

@@ -80,7 +80,7 @@ func inOrder(p *operation.Proposal, in operation.Input) {
 			continue
 		}
 		gate := resource.Gate{
-			Name: fmt.Sprintf("wave-%d", n), What: "these nodes to be Ready again: " + listing.Short(hosts, 3), Limit: readyLimit,
+			Name: fmt.Sprintf("wave-%d", n), What: "these nodes to be Ready again: " + listing.Short(hosts, 3), Limit: readyLimit, Reported: true,
 			Check: func(ctx context.Context, c *cluster.Client) error { return c.NodesReady(ctx, hosts...) },
 		}
 		for _, host := range hosts {
