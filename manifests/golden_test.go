@@ -101,7 +101,7 @@ func TestFiles(t *testing.T) {
 
 func TestObjects(t *testing.T) {
 	for name, get := range map[string]func() ([]Object, error){"coredns": coredns.Objects, "rbac": RBAC, "namespaces": Namespaces,
-		"removed-machines": RemovedMachines,
+		"removed-machines": RemovedMachines{Kubernetes: "1.37.2"}.Objects,
 		"loadbalancer":     LoadBalancerLoop{Kubernetes: "1.37.2"}.Objects} {
 		os, err := get()
 		if err != nil {

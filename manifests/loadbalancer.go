@@ -1,7 +1,5 @@
 package manifests
 
-import "golang.org/x/mod/semver"
-
 // LoadBalancerLoop renders what the controller's load balancer loop needs in the API, besides its Secret.
 type LoadBalancerLoop struct {
 	Kubernetes string // the cluster's version, such as 1.37.2
@@ -14,7 +12,6 @@ func (l LoadBalancerLoop) Objects() ([]Object, error) {
 		User, Secret, Label, Gate string
 		Policy                    bool
 	}{
-		ControllerUser, LoadBalancerSecret, LoadBalancerLabel, LoadBalancerGate,
-		semver.Compare(semver.MajorMinor("v"+l.Kubernetes), "v1.36") >= 0,
+		ControllerUser, LoadBalancerSecret, LoadBalancerLabel, LoadBalancerGate, HasMutatingPolicies(l.Kubernetes),
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 
+	"golang.org/x/mod/semver"
 	"sigs.k8s.io/yaml"
 )
 
@@ -37,9 +38,23 @@ func RBAC() ([]Object, error) {
 	return objects("rbac.yaml", struct{ Admins, KubeletAPIAdmins, Proxy string }{GroupAdmins, GroupKubeletAPIAdmins, ProxyBinding})
 }
 
-// RemovedMachines returns the admission policy that refuses the writes of nodes that are not in the ConfigMap AddressesName.
-func RemovedMachines() ([]Object, error) {
-	return objects("removed-machines.yaml", struct{ Addresses string }{AddressesName})
+// RemovedMachines keeps a removed machine from writing to the API.
+type RemovedMachines struct {
+	Kubernetes string // the API servers' version, such as "1.37.2"
+}
+
+// Objects returns the admission policy that refuses the writes of nodes that are not in the ConfigMap AddressesName
+// and, if HasMutatingPolicies, the one that ends the token of Calico's CNI plugin with its Node.
+func (r RemovedMachines) Objects() ([]Object, error) {
+	return objects("removed-machines.yaml", struct {
+		Addresses string
+		Mutates   bool
+	}{AddressesName, HasMutatingPolicies(r.Kubernetes)})
+}
+
+// HasMutatingPolicies reports whether a version of Kubernetes serves MutatingAdmissionPolicies by default: 1.36 or later.
+func HasMutatingPolicies(kubernetes string) bool {
+	return semver.Compare(semver.MajorMinor("v"+kubernetes), "v1.36") >= 0
 }
 
 // Namespaces returns the Pod Security labels for existing namespaces. kube-system allows privileged pods,

@@ -36,3 +36,43 @@ spec:
   policyName: drover-removed-machines
   validationActions: [Deny]
   paramRef: {namespace: kube-system, name: "{{.Addresses}}", parameterNotFoundAction: Allow}
+{{- if .Mutates}}
+---
+# calico-node asks for a token for its CNI plugin, and writes it to the host's disk. That token lasts a day, and ends
+# neither with the pod nor with the Node. This binds it to the Node of the pod that asks.
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata:
+  name: drover-calico-cni-token
+spec:
+  # No pod starts without a token.
+  failurePolicy: Ignore
+  reinvocationPolicy: Never
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - {apiGroups: [""], apiVersions: [v1], resources: [serviceaccounts/token], resourceNames: [calico-cni-plugin], operations: [CREATE], scope: Namespaced}
+  matchConditions:
+  - name: by-calico-node
+    expression: >-
+      request.userInfo.username == 'system:serviceaccount:kube-system:calico-node' &&
+      'authentication.kubernetes.io/node-name' in request.userInfo.extra
+  mutations:
+  # calico-node renews after a quarter to a half of the lifetime. So a Node that was deleted and has registered again
+  # has a valid token after ten minutes at most.
+  - patchType: JSONPatch
+    jsonPatch:
+      expression: >-
+        [JSONPatch{op: 'add', path: '/spec/expirationSeconds', value: 1200},
+         JSONPatch{op: 'add', path: '/spec/boundObjectRef',
+           value: {'apiVersion': 'v1', 'kind': 'Node', 'name': request.userInfo.extra['authentication.kubernetes.io/node-name'][0]}}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata:
+  name: drover-calico-cni-token
+spec:
+  policyName: drover-calico-cni-token
+{{- end}}

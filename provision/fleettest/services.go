@@ -29,8 +29,6 @@ type Services struct {
 func servicesKinds() []kind {
 	return []kind{
 		{"", "v1", "Event", "events", true},
-		{"admissionregistration.k8s.io", "v1", "MutatingAdmissionPolicy", "mutatingadmissionpolicies", false},
-		{"admissionregistration.k8s.io", "v1", "MutatingAdmissionPolicyBinding", "mutatingadmissionpolicybindings", false},
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
@@ -16,6 +17,9 @@ import (
 	"testing"
 	"time"
 
+	authentication "k8s.io/api/authentication/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	typed "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
@@ -167,6 +171,33 @@ func (c *cluster) kubeletOf(t *testing.T, node string) (u apiUser, renewal strin
 		"usages": ["digital signature", "client auth"], "request": %s}}`, node, request)
 }
 
+// cniPluginOf returns the holder of a token for Calico's CNI plugin, which it has asked for as calico-node on a Node
+// does. It also checks that the real calico-node has got such a token.
+func (c *cluster) cniPluginOf(t *testing.T, node string) apiUser {
+	t.Helper()
+	claims := c.ssh(t, stayer, `sed -n 's/^ *token: [^.]*\.\([^.]*\)\..*/\1/p' /etc/cni/net.d/calico-kubeconfig`)
+	if text, _ := base64.RawURLEncoding.DecodeString(strings.TrimSpace(claims)); !strings.Contains(string(text), `"node":{"name":"`+stayer) {
+		t.Errorf("the token of the CNI plugin on %s is not bound to that Node: %s", stayer, text)
+	}
+	c.kubectlIn(t, `{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "`+node+`", "namespace": "kube-system"}, "spec": {"nodeName": "`+node+`",
+		"serviceAccountName": "calico-node", "terminationGracePeriodSeconds": 0, "tolerations": [{"operator": "Exists"}],
+		"containers": [{"name": "c", "image": "pause"}]}}`, "create", "-f", "-")
+	t.Cleanup(func() { c.kubectl(t, "delete", "-n", "kube-system", "--ignore-not-found", "pod", node) })
+	config := rest.AnonymousClientConfig(c.config(t, "", c.at(c.masters()[0])+":6443"))
+	config.BearerToken = c.kubectl(t, "create", "token", "-n", "kube-system", "calico-node", "--bound-object-kind=Pod", "--bound-object-name="+node)
+	got, err := typed.NewForConfigOrDie(config).ServiceAccounts("kube-system").CreateToken(t.Context(), "calico-cni-plugin", &authentication.TokenRequest{}, metav1.CreateOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	config.BearerToken = got.Status.Token
+	client, err := rest.HTTPClientFor(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.CloseIdleConnections)
+	return apiUser{client, config.Host}
+}
+
 // removedMachineWritesNothing: the same requests pass while the machine is recorded, and are refused after its removal.
 func (c *cluster) removedMachineWritesNothing(t *testing.T) {
 	const (
@@ -209,13 +240,19 @@ func (c *cluster) removedMachineWritesNothing(t *testing.T) {
 	ghost.expect(t, "PATCH /api/v1/nodes/ghost/status", `{"status": {"nodeInfo": {"architecture": "amd64"}}}`, "200 OK")
 	record(`"198.18.0.1"`)
 
-	r := c.drover(t, "node", "remove", "ghost", "--unreachable", "--auto-approve")
+	cni := c.cniPluginOf(t, "ghost")
+	const block = `{"apiVersion": "crd.projectcalico.org/v1", "kind": "IPAMHandle", "metadata": {"name": "ghost"}, "spec": {"handleID": "ghost", "block": {}}}`
+	const allocate = "POST /apis/crd.projectcalico.org/v1/ipamhandles" + dry
+	cni.await(t, allocate, block, "201 Created")
+
+	r := c.drover(t, "node", "remove", "ghost", "--unreachable", "--force", "--auto-approve")
 	if r.Code != 0 || !strings.Contains(r.Stdout+r.Stderr, "ghost keeps its kubelet's certificate, which ends on 20") {
 		t.Fatal(r)
 	}
 	for request, body := range writes {
 		ghost.await(t, request+dry, body, policy)
 	}
+	cni.await(t, allocate, block, "401 Unauthorized")
 	ghost.expect(t, "PUT "+leases+"/ghost", named, policy)
 	ghost.expect(t, "POST /api/v1/namespaces/kube-system/serviceaccounts/calico-node/token", "{}", "403 Forbidden")
 	ghost.expect(t, "POST /api/v1/namespaces/kube-system/pods", `{"metadata": {"name": "ghost", "annotations": {"kubernetes.io/config.mirror": "1"},

@@ -60,6 +60,8 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 		"cluster/addresses:hosts",
 		"cluster/object:ValidatingAdmissionPolicy drover-removed-machines",
 		"cluster/object:ValidatingAdmissionPolicyBinding drover-removed-machines",
+		"cluster/object:MutatingAdmissionPolicy drover-calico-cni-token",
+		"cluster/object:MutatingAdmissionPolicyBinding drover-calico-cni-token",
 		"cluster/object:ClusterRole drover:controller:kubelet-serving",
 		"cluster/object:ClusterRoleBinding drover:controller:kubelet-serving",
 		"cluster/object:Role kube-system/drover:controller",

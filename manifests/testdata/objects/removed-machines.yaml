@@ -92,3 +92,45 @@ spec:
   policyName: drover-removed-machines
   validationActions:
   - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata:
+  name: drover-calico-cni-token
+spec:
+  failurePolicy: Ignore
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:kube-system:calico-node'
+      && 'authentication.kubernetes.io/node-name' in request.userInfo.extra
+    name: by-calico-node
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      resourceNames:
+      - calico-cni-plugin
+      resources:
+      - serviceaccounts/token
+      scope: Namespaced
+  mutations:
+  - jsonPatch:
+      expression: |-
+        [JSONPatch{op: 'add', path: '/spec/expirationSeconds', value: 1200},
+         JSONPatch{op: 'add', path: '/spec/boundObjectRef',
+           value: {'apiVersion': 'v1', 'kind': 'Node', 'name': request.userInfo.extra['authentication.kubernetes.io/node-name'][0]}}]
+    patchType: JSONPatch
+  reinvocationPolicy: Never
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata:
+  name: drover-calico-cni-token
+spec:
+  policyName: drover-calico-cni-token

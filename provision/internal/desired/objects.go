@@ -33,11 +33,12 @@ func (b *builder) objects() error {
 	if err != nil {
 		return err
 	}
-	removed, err := manifests.RemovedMachines()
+	removed, err := manifests.RemovedMachines{Kubernetes: b.Cluster.Kubernetes}.Objects()
 	if err != nil {
 		return err
 	}
-	b.apply(slices.Concat(namespaces, rbac, controller, removed), after)
+	b.apply(slices.Concat(namespaces, rbac, controller), after)
+	policies := b.apply(removed, after)
 	if err := b.services(after); err != nil {
 		return err
 	}
@@ -48,7 +49,7 @@ func (b *builder) objects() error {
 		return err
 	}
 	names := b.apply(dns, after)
-	routes := b.applyAll(b.release, after)
+	routes := b.applyAll(b.release, slices.Concat(after, policies)) // one of them changes the tokens that calico-node gets
 	// Calico's release manifest contains the CRDs that these objects need.
 	b.applyAll(b.network, routes)
 	b.workloads(append(append(names, routes...), resource.GateID(gateNodes)))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/bgp"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/desired"
@@ -276,7 +277,7 @@ func (r *removing) warnOfRemoval() {
 	for _, n := range r.p.Leaving {
 		if why := r.gone[n.Name]; why != nil && !n.Replaced {
 			r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s is removed without being reset, so what drover made stays on its disk (%v); it cannot rejoin by itself, because its kubelet creates no Node%s. If another machine joins under that name, both would run as the same node. `drover reset %s` cleans it",
-				n.Name, why, map[bool]string{true: " and etcd rejects its removed member"}[n.Master], n.Name), keptCredentials(n, r.in.Desired.Now))
+				n.Name, why, map[bool]string{true: " and etcd rejects its removed member"}[n.Master], n.Name), keptCredentials(n, r.in.Cluster.Kubernetes, r.in.Desired.Now))
 		}
 		if n.Etcd != nil && r.in.Cluster.API.Endpoint != "" && n.Address.IsValid() {
 			r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("remove %[2]s (%[3]s) from the load balancer %[1]s", r.in.Cluster.API.Endpoint,
@@ -293,12 +294,16 @@ func (r *removing) warnOfRemoval() {
 
 // keptCredentials says what a machine that is not reset can still do. Its certificate cannot be read, and may be
 // from before certificate_lifetime was shortened, so the date is the latest possible one.
-func keptCredentials(n removal.Node, now func() time.Time) string {
+func keptCredentials(n removal.Node, kubernetes string, now func() time.Time) string {
 	if n.Master {
 		return n.Name + " keeps the keys of the cluster's CAs, with which anybody can become an administrator: wipe its disk. See `drover help access`"
 	}
-	return fmt.Sprintf("%s keeps its kubelet's certificate, which ends on %s at the latest. With it, it can neither renew nor write, but can read Nodes, Services and their endpoints. Its token for Calico can still write, for up to 24 hours. See `drover help access`",
-		n.Name, now().Add(pki.LeafValidity).UTC().Format(time.DateOnly))
+	token := ""
+	if !manifests.HasMutatingPolicies(kubernetes) {
+		token = " Its token for Calico can still write, for up to 24 hours."
+	}
+	return fmt.Sprintf("%s keeps its kubelet's certificate, which ends on %s at the latest. With it, it can neither renew nor write, but can read Nodes, Services and their endpoints.%s See `drover help access`",
+		n.Name, now().Add(pki.LeafValidity).UTC().Format(time.DateOnly), token)
 }
 
 // removal builds the steps that remove the nodes.
