@@ -14,6 +14,9 @@ type ControllerManager struct {
 	// SigningDuration is how long the certificates last that it signs, such as the kubelets'. 0 means Kubernetes'
 	// default, a year.
 	SigningDuration time.Duration
+	// SignerInKeyFile means that the CA's key file has its certificate too. The controller manager refuses to sign with
+	// a file of two certificates, such as ca.crt during a rotation.
+	SignerInKeyFile bool
 }
 
 // Files returns the systemd unit, with a stop timeout of 30 seconds. "CIS" numbers refer to the CIS Kubernetes
@@ -47,6 +50,9 @@ func (c ControllerManager) Files() ([]File, error) {
 			"profiling":         "false", // CIS 1.3.2
 			"tls-min-version":   "VersionTLS12",
 			"tls-cipher-suites": suites,
+		}
+		if c.SignerInKeyFile {
+			flags["cluster-signing-cert-file"] = key("ca")
 		}
 		if c.SigningDuration != 0 {
 			flags["cluster-signing-duration"] = c.SigningDuration.String()

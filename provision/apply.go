@@ -3,6 +3,7 @@ package provision
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
@@ -122,6 +123,9 @@ func readKeys(ctx context.Context, hosts *fleet.Fleet, found assess.Result) erro
 	}
 	if read.UID() != found.State.UID {
 		return fmt.Errorf("%s now has the keys of a different cluster than when it was probed", found.State.CAHolder)
+	}
+	if !maps.EqualFunc(read.Rotations(), b.Rotations(), func(x, y trust.Progress) bool { return x.Number == y.Number && x.Stage == y.Stage }) {
+		return fmt.Errorf("the keys on %s are in another stage of their rotation than when it was probed: run this again", found.State.CAHolder)
 	}
 	*b = *read
 	return nil

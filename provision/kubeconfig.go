@@ -39,7 +39,10 @@ func Kubeconfig(ctx context.Context, c *inventory.Cluster, r KubeconfigRequest, 
 		leaf = pki.OperatorLeaf("drover:emergency:" + r.Name)
 		leaf.Validity = r.For
 	}
-	ca := s.api.Bundle.Authority(pki.ClusterCA)
+	ca, err := s.api.Bundle.OperatorAuthority()
+	if err != nil {
+		return nil, err
+	}
 	cert, key, err := ca.Issue(leaf, s.api.Now())
 	if err != nil {
 		return nil, err
@@ -49,7 +52,7 @@ func Kubeconfig(ctx context.Context, c *inventory.Cluster, r KubeconfigRequest, 
 		if err != nil {
 			return nil, err
 		}
-		g.Ends = issued.NotAfter
+		g.Ends, g.CA = issued.NotAfter, ca.Describe().KeyID
 		if err := s.grant(ctx, g, o.Warn); err != nil {
 			return nil, err
 		}
@@ -61,7 +64,7 @@ func Kubeconfig(ctx context.Context, c *inventory.Cluster, r KubeconfigRequest, 
 	}
 	return pki.Kubeconfig{
 		Cluster: c.Name, Server: "https://" + server, User: r.Name,
-		CA: ca.CertPEM(), Cert: cert, Key: key,
+		CA: s.api.Bundle.Trusted(pki.ClusterCA), Cert: cert, Key: key,
 	}.File()
 }
 

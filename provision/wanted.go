@@ -120,7 +120,7 @@ func (w *rendering) isAsAssumed() bool {
 	if none, _ := w.withoutController(); len(none) > 0 { // the first rendering has a controller on each master
 		return false
 	}
-	if w.State.Etcd.Recovery.Latest.Number > 0 { // the first rendering lacks its record
+	if w.State.Etcd.Recovery.Latest.Number > 0 || len(w.bundle.Rotations()) > 0 { // the first rendering knows of neither
 		return false
 	}
 	return !w.Scope.Upgrades && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Empty() &&

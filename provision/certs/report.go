@@ -124,7 +124,7 @@ func (j *judgement) authorities(h inventory.Host, f found) {
 		}
 		j.add(h, string(ca.Name), ca.Cert.Path, cert, ByNothing)
 		for _, p := range pki.Lifetime(cert.Description, j.now) {
-			j.trouble(h, "%s: see `drover help recovery`", p.Summary)
+			j.trouble(h, "%s: see `drover help rotation`", p.Summary)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,7 +23,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
@@ -132,18 +130,14 @@ func (a *api) server(h *Host, port string, handler http.Handler, cert, ca string
 	if s := a.servers[h.Address+":"+port]; s != nil {
 		return s, nil
 	}
-	files := h.Machine.State().Files
-	text := func(name string) []byte { return []byte(files[manifests.PKIDir+"/"+name].Content) }
-	pair, err := tls.X509KeyPair(text(cert+".crt"), text(cert+".key"))
-	if err != nil {
-		return nil, fmt.Errorf("fleettest: what serves on %s:%s: %w", h.Name, port, err)
+	settings := servingTLS(h, cert, ca)
+	if _, err := settings(nil); err != nil {
+		return nil, err
 	}
-	clients := x509.NewCertPool()
-	clients.AppendCertsFromPEM(text(ca))
 	s := httptest.NewUnstartedServer(handler)
 	s.EnableHTTP2 = true
 	s.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // killed clients cause TLS errors
-	s.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: clients, ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS12}
+	s.TLS = &tls.Config{GetConfigForClient: settings, MinVersion: tls.VersionTLS12}
 	s.StartTLS()
 	a.servers[h.Address+":"+port] = s
 	return s, nil

@@ -99,7 +99,7 @@ func inOrder(record string) string {
 // volatile matches what differs between equivalent clusters: the cluster's UID, digests of keys,
 // timestamps and the registry's port.
 var volatile = regexp.MustCompile(
-	`(?m)^uid.*$|\b[0-9a-f]{40}(?:[0-9a-f]{24})?\b|` + timeOfWriting + `|"changed": "[^"]*"|http://127\.0\.0\.1:\d+`)
+	`(?m)^uid.*$|\b[0-9a-f]{40}(?:[0-9a-f]{24})?\b|` + timeOfWriting + `|"changed": "[^"]*"|^# drover rotation .*$|http://127\.0\.0\.1:\d+`)
 
 // stableDigest hashes a text without its volatile parts.
 func stableDigest(text string) string {

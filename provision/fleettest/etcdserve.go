@@ -88,12 +88,12 @@ func (e *etcd) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, e
 	return e.space.describe(&pb.StatusResponse{Header: e.header(), Version: "3.6.16", Leader: leader, RaftTerm: 2, RaftIndex: 9, RaftAppliedIndex: 9, IsLearner: e.learner()}), nil
 }
 
-// Range simulates a linearizable read: it needs a quorum, and returns no keys.
-func (e *etcd) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error) {
+// Range simulates a linearizable read: it needs a quorum, and returns no keys but a Secret.
+func (e *etcd) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	if _, ok := e.quorum(e.list()); !ok {
 		return nil, rpctypes.ErrGRPCTimeout
 	}
-	return &pb.RangeResponse{Header: e.header()}, nil
+	return &pb.RangeResponse{Header: e.header(), Kvs: storedSecrets(e.host, string(r.Key))}, nil
 }
 
 // change applies a membership change. It returns an error if there is no quorum, and fails the test if the

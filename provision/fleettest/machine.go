@@ -60,6 +60,8 @@ type status struct {
 	wiped      atomic.Bool  // it had joined and was reset; its Node still exists
 	notReady   atomic.Bool  // its kubelet reports NotReady
 	heartbeats atomic.Int64 // counts kubelet starts; used as the heartbeat time
+	apiStarts  atomic.Int64 // counts starts of its API server
+	etcdStarts atomic.Int64 // counts starts of its etcd
 	runsDNS    atomic.Bool  // a CoreDNS pod runs there, which is not so by default: see PlaceDNS
 	late       atomic.Int32 // number of queries that still find no routes to other nodes' pods
 }
@@ -120,6 +122,8 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle(manifests.ControllerProgram, h.askThrough)
 	m.Handle("drover-pull", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("drover-join", h.join)
+	m.Handle("drover-relink", relink)
+	m.Handle("drover-certificate", firstCertificate)
 	m.Handle("drover-etcd-snapshot", h.snapshot)
 	m.Handle("drover-retire", h.retire)
 	m.Handle("drover-life", life)
@@ -306,12 +310,14 @@ func (h *Host) start(s *hosttest.State, unit string, enable bool) host.Result {
 	s.Units[unit] = u
 	switch unit {
 	case manifests.EtcdUnit:
+		h.etcdStarts.Add(1)
 		if err := h.fleet.etcds.begin(h, s); err != nil {
 			u.Active = false
 			s.Units[unit] = u
 			return host.Result{Exit: 1, Stderr: []byte("etcd on " + h.Name + ": " + err.Error() + "\n")}
 		}
 	case manifests.APIServerUnit:
+		h.apiStarts.Add(1)
 		h.serves.Store(true)
 	case manifests.KubeletUnit:
 		h.heartbeats.Add(1)

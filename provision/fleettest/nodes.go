@@ -37,6 +37,8 @@ type Pod struct {
 	// Set is the ReplicaSet that owns the pod, if any.
 	Set      string
 	EmptyDir bool
+	// Token mounts the token of a service account, in place of other volumes.
+	Token bool
 	// Kept gives the pod a finalizer, so that its deletion never completes.
 	Kept bool
 	// Crashes puts its container into CrashLoopBackOff.
@@ -71,6 +73,9 @@ func (a *api) run(p Pod) {
 	spec := object{"nodeName": p.Node, "containers": []any{object{"name": "c", "resources": object{"requests": object{"cpu": cpu}}}}}
 	if p.EmptyDir {
 		spec["volumes"] = []any{object{"name": "scratch", "emptyDir": object{}}}
+	}
+	if p.Token {
+		spec["volumes"] = []any{object{"name": "token", "projected": object{"sources": []any{object{"serviceAccountToken": object{"path": "token"}}}}}}
 	}
 	status := object{"phase": "Running", "conditions": []any{object{"type": "Ready", "status": "True"}}}
 	if p.Crashes {

@@ -16,6 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/preflight"
 	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -95,7 +96,16 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 		programs[name] = f.Puppet
 	}
 	in.Puppet = k.puppet.run(ctx, programs)
-	return unwaived(preflight.Check(in)), nil
+	problems := unwaived(preflight.Check(in))
+	// The end of a CA must not stop the runs that replace it.
+	if k.Scope.Rotates == trust.CA || k.State.Access != nil && k.State.Access.Bundle.Rotations().Of(trust.CA).UnderWay() {
+		for i, p := range problems {
+			if p.Code == pki.CodeCAEnds {
+				problems[i].Severity = diag.Warning
+			}
+		}
+	}
+	return problems, nil
 }
 
 // unwaived drops the problems that the inventory accepts with a waiver. Only `drover preflight` shows those.

@@ -111,9 +111,9 @@ func (s Status) findProblems() (ps problems) {
 	for _, ca := range s.Authorities {
 		switch {
 		case ca.Why != "" && ca.ended:
-			ps.add(harmAPI, "check the clocks; `drover help recovery` shows how to replace a CA", "%s", ca.Why)
+			ps.add(harmAPI, "check the clocks; see `drover help rotation`", "%s", ca.Why)
 		case ca.Why != "":
-			ps.add(harmLater, "`drover help recovery` shows how to replace a CA", "%s", ca.Why)
+			ps.add(harmLater, "`drover certs rotate ca`", "%s", ca.Why)
 		}
 	}
 	for _, h := range s.Hosts {

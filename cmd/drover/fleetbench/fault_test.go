@@ -32,6 +32,8 @@ type scene struct {
 	// apply when empty; it is run again, then.
 	masters int
 	command []string
+	// ended runs after the disturbed command, and reports whether that is not to be run again. It may be nil.
+	ended func(*testing.T, *fleettest.Fleet) bool
 }
 
 // gone is the host that is taken out of the cluster, if one is: what is left of its
@@ -338,9 +340,10 @@ func (th theatre) disturb(t *testing.T, one strike, end string, struck *atomic.I
 		t.Fatalf("the disturbed run did not end\n%s", out.String())
 	}
 	th.ClearFaults()
-	last, failed := th.Command(drover, th.args()...).CombinedOutput()
-	if failed != nil {
-		t.Fatalf("the next one did not finish: %v\n%s\nthe disturbed one: %v\n%s", failed, last, err, out.String())
+	if th.ended == nil || !th.ended(t, th.Fleet) {
+		if last, failed := th.Command(drover, th.args()...).CombinedOutput(); failed != nil {
+			t.Fatalf("the next one did not finish: %v\n%s\nthe disturbed one: %v\n%s", failed, last, err, out.String())
+		}
 	}
 	gone := th.gone()
 	if diff := cmp.Diff(strings.Split(onDisk(end, gone), "\n"), strings.Split(onDisk(th.End(), gone), "\n")); diff != "" {

@@ -16,6 +16,7 @@
 //	a setting restarts only the services that use it       TestMaxPodsRestartsKubeletsOnly
 //	kubelets get serving certificates without a run        TestKubeletsGetServingCertificates
 //	masters renew their certificates without a run         TestMastersRenewTheirCertificates
+//	keys and CAs are rotated under load                    TestKeysAreRotated
 //	snapshots of etcd are taken and delivered by a timer   TestSnapshotsByTheTimer
 //	a backup has the data and the keys, for its recipients TestBackup, TestSnapshotsByTheTimer
 //	a full etcd is reported, read, saved and mended        TestFullEtcd

@@ -40,6 +40,6 @@ its renewal does not work; 69: a host is unreachable.`,
 		},
 	}
 	outputFlag(c, &format)
-	c.AddCommand(schemaCommand(a))
+	c.AddCommand(schemaCommand(a), certsRotateCommand(a))
 	return c
 }

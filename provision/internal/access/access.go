@@ -20,6 +20,7 @@ import (
 const (
 	userPrefix    = "drover:kubeconfig:" // followed by NAME:ID
 	endAnnotation = "drover.io/ends"
+	caAnnotation  = "drover.io/ca"
 	bindingKind   = "ClusterRoleBinding"
 )
 
@@ -31,6 +32,7 @@ type Grant struct {
 	Role   string    `json:"role"`   // a ClusterRole
 	Issued time.Time `json:"issued"` // by the API server's clock
 	Ends   time.Time `json:"ends"`
+	CA     string    `json:"-"` // the key ID of the CA that has signed its certificate; "" if that is not recorded
 }
 
 // New returns a grant with a user name that was never used before.
@@ -57,7 +59,7 @@ func RoleExists(ctx context.Context, api *kube.Client, role string) (bool, error
 func Create(ctx context.Context, api *kube.Client, g Grant) error {
 	return api.Apply(ctx, &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": rbacv1.SchemeGroupVersion.String(), "kind": bindingKind,
-		"metadata": map[string]any{"name": g.User, "annotations": map[string]any{endAnnotation: g.Ends.UTC().Format(time.RFC3339)}},
+		"metadata": map[string]any{"name": g.User, "annotations": map[string]any{endAnnotation: g.Ends.UTC().Format(time.RFC3339), caAnnotation: g.CA}},
 		"roleRef":  map[string]any{"apiGroup": rbacv1.GroupName, "kind": "ClusterRole", "name": g.Role},
 		"subjects": []any{map[string]any{"apiGroup": rbacv1.GroupName, "kind": rbacv1.UserKind, "name": g.User}},
 	}})
@@ -76,7 +78,7 @@ func List(ctx context.Context, api *kube.Client) ([]Grant, error) {
 		if !own || !hasID {
 			continue
 		}
-		g := Grant{Name: name, User: b.GetName(), Issued: b.GetCreationTimestamp().UTC()}
+		g := Grant{Name: name, User: b.GetName(), Issued: b.GetCreationTimestamp().UTC(), CA: b.GetAnnotations()[caAnnotation]}
 		g.Role, _, _ = unstructured.NestedString(b.Object, "roleRef", "name")
 		g.Ends, _ = time.Parse(time.RFC3339, b.GetAnnotations()[endAnnotation])
 		all = append(all, g)

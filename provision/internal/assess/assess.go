@@ -81,6 +81,7 @@ func Observation(r Request) (Result, error) {
 	a.warnOfNotReset()
 	a.warnOfExcluded()
 	a.warnOfPeerings()
+	warnOfRotations(&a.Result)
 	a.findFaults()
 	if r.Health {
 		a.findHealthFaults(r.Now)

@@ -163,7 +163,7 @@ func (a *Client) APIOf(_ context.Context, master string) (*kube.Client, error) {
 	}
 	c, err := kube.Connect(kube.Config{
 		Server: "https://" + netip.AddrPortFrom(m.Address, a.Port).String(),
-		CA:     a.Bundle.Authority(pki.ClusterCA).CertPEM(), ClientCert: cert, ClientKey: key,
+		CA:     a.Bundle.Trusted(pki.ClusterCA), ClientCert: cert, ClientKey: key,
 		Dial: m.Dial, Permit: a.Permit,
 	})
 	if err != nil {

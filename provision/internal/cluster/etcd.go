@@ -67,7 +67,6 @@ func (m Master) EtcdFull(ctx context.Context, keys *trust.Bundle, now time.Time)
 func (m Master) askEtcdHealth(ctx context.Context, keys *trust.Bundle, now time.Time, query string) error {
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()
-	ca := keys.Authority(pki.EtcdCA)
 	cert, key, err := keys.Access(pki.EtcdCA, now)
 	if err != nil {
 		return fmt.Errorf("create drover's client certificate for etcd: %w", err)
@@ -77,7 +76,7 @@ func (m Master) askEtcdHealth(ctx context.Context, keys *trust.Bundle, now time.
 		return fmt.Errorf("create drover's client certificate for etcd: %w", err)
 	}
 	roots := x509.NewCertPool()
-	roots.AddCert(ca.Cert)
+	roots.AppendCertsFromPEM(keys.Trusted(pki.EtcdCA))
 	transport := &http.Transport{
 		DialContext:     m.Dial,
 		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots, Certificates: []tls.Certificate{pair}},

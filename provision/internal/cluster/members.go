@@ -21,7 +21,6 @@ func (a *Client) Etcd() (*etcd.Client, error) {
 	if len(a.Masters) == 0 {
 		return nil, errors.New("no master is connected")
 	}
-	ca := a.Bundle.Authority(pki.EtcdCA)
 	cert, key, err := a.Bundle.Access(pki.EtcdCA, a.Now())
 	if err != nil {
 		return nil, fmt.Errorf("create drover's client certificate for etcd: %w", err)
@@ -31,7 +30,7 @@ func (a *Client) Etcd() (*etcd.Client, error) {
 		endpoints = append(endpoints, "https://"+netip.AddrPortFrom(m.Address, etcdPort).String())
 	}
 	return etcd.Connect(etcd.Config{
-		Endpoints: endpoints, CA: ca.CertPEM(), Cert: cert, Key: key, Dial: a.Masters.dialMember, Timeout: readyLimit,
+		Endpoints: endpoints, CA: a.Bundle.Trusted(pki.EtcdCA), Cert: cert, Key: key, Dial: a.Masters.dialMember, Timeout: readyLimit,
 		Permit: a.root().Permit,
 	})
 }

@@ -264,7 +264,7 @@ func (b *builder) balancer(h inventory.Host, needs []plan.ID) ([]plan.ID, error)
 		// On masters, controlPlane adds the CA certificate.
 		inputs = append(inputs, b.clusterCA(h))
 	} else {
-		inputs = append(inputs, sharedItem(h, pki.CAs()[0].Cert))
+		inputs = append(inputs, b.sharedItem(h, pki.CAs()[0].Cert))
 	}
 	unit := b.add(resource.Unit{Host: h.Name, Name: manifests.HAProxyUnit, Inputs: inputs, Needs: needs, Verb: "reload-or-restart",
 		Ports: []uint16{manifests.LoadBalancerPort}})
@@ -278,8 +278,8 @@ func (b *builder) clusterCA(h inventory.Host) plan.Item {
 
 // sharedItem returns the plan item of a cluster-wide key or CA file that is added elsewhere, so that a unit can
 // have it as an input.
-func sharedItem(h inventory.Host, f pki.File) plan.Item {
-	return resource.Shared{Host: h.Name, File: f}.Item()
+func (b *builder) sharedItem(h inventory.Host, f pki.File) plan.Item {
+	return resource.Shared{Host: h.Name, File: f, Bundle: b.Bundle}.Item()
 }
 
 // certificates adds those of certs that have one of the names, and returns their items.

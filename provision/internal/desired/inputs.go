@@ -17,8 +17,8 @@ import (
 type Inputs struct {
 	Cluster *inventory.Cluster
 	Lock    artifact.Lock // the lock file, which pins the digests of downloads and images
-	// Bundle holds the cluster's CAs and shared keys. It may be empty while the resources are built: it is only
-	// read when they are observed or applied.
+	// Bundle holds the cluster's CAs and shared keys. Only its rotations are read while the resources are built,
+	// and the rest when they are observed or applied.
 	Bundle *trust.Bundle
 	// CalicoManifest is the release manifest of Calico.
 	CalicoManifest []byte

@@ -123,7 +123,7 @@ func (b *builder) membership(h inventory.Host) resource.Step {
 	kubelet, _ := b.wantedRelease(h, artifact.Release{Component: "kubelet", Version: b.Cluster.Kubernetes})
 	kubernetes := kubelet.Version
 	note := func() membership.Note {
-		n := membership.New(b.Cluster, b.Bundle.Authority(pki.ClusterCA).Describe().KeyID, h.Name)
+		n := membership.New(b.Cluster, b.Bundle.UID(), h.Name)
 		n.Settings["kubernetes"] = kubernetes
 		return n
 	}

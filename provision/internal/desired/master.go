@@ -53,7 +53,7 @@ func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
 		first = []plan.ID{begin.ID}
 	}
 	inputs := slices.Concat(b.files(h, files, first...), b.releases(h, artifact.MasterReleases(b.Cluster), "etcd"), certs,
-		[]plan.Item{sharedItem(h, caFile(pki.EtcdCA))})
+		[]plan.Item{b.sharedItem(h, caFile(pki.EtcdCA))})
 	data := b.add(resource.Dir{Host: h.Name, Path: manifests.EtcdDataDir, Mode: 0o700})
 	// All keys must be on the host before etcd starts: an interrupted run would otherwise leave a
 	// cluster that cannot be completed.
@@ -97,8 +97,8 @@ func (b *builder) apiServer(h inventory.Host) error {
 	certs := b.certificates(h, pki.MasterCertificates(b.trustCluster(), pki.Host{Name: h.Name, Address: h.Address}), nil,
 		"apiserver", "apiserver-kubelet-client", "apiserver-etcd-client", "front-proxy-client")
 	inputs := slices.Concat(b.files(h, files), b.releases(h, artifact.MasterReleases(b.Cluster), "kube-apiserver"), certs, []plan.Item{
-		sharedItem(h, caFile(pki.ClusterCA)), sharedItem(h, caFile(pki.EtcdCA)), sharedItem(h, caFile(pki.FrontProxyCA)),
-		sharedItem(h, pki.ServiceAccountKey()), sharedItem(h, pki.ServiceAccountPub()), sharedItem(h, pki.EncryptionFile()),
+		b.sharedItem(h, caFile(pki.ClusterCA)), b.sharedItem(h, caFile(pki.EtcdCA)), b.sharedItem(h, caFile(pki.FrontProxyCA)),
+		b.sharedItem(h, pki.ServiceAccountKey()), b.sharedItem(h, pki.ServiceAccountPub()), b.sharedItem(h, pki.EncryptionFile()),
 	})
 	// The membership file records immutable settings, such as the pod and service CIDRs. Write it before the API
 	// server starts, so that they are protected from changes even if this run is interrupted.
@@ -115,7 +115,7 @@ const apiServerLimit = 4 * time.Minute
 func (b *builder) controllerManager(h inventory.Host) error {
 	manager := manifests.ControllerManager{
 		Service: b.service(b.Cluster.ControllerManager.ExtraArgs), ClusterName: b.Cluster.Name, PodCIDR: b.Cluster.PodCIDR,
-		SigningDuration: b.shortLifetime(),
+		SigningDuration: b.shortLifetime(), SignerInKeyFile: b.rotatedCAs(),
 	}
 	files, err := b.Rendered.all(manager, manager.Files)
 	if err != nil {
@@ -127,9 +127,14 @@ func (b *builder) controllerManager(h inventory.Host) error {
 	}
 	inputs := slices.Concat(b.files(h, files), b.releases(h, artifact.MasterReleases(b.Cluster), "kube-controller-manager"),
 		b.certificates(h, pki.MasterCertificates(b.trustCluster(), pki.Host{Name: h.Name, Address: h.Address}), nil, "controller-manager"),
-		[]plan.Item{config, sharedItem(h, caFile(pki.ClusterCA)), sharedItem(h, pki.ServiceAccountKey())})
+		[]plan.Item{config, b.sharedItem(h, caFile(pki.ClusterCA)), b.sharedItem(h, pki.ServiceAccountKey())},
+		b.rotatedInputs(h, pki.CAs()[0].Key, caFile(pki.FrontProxyCA)))
+	needs := []plan.ID{resource.UnitID(h.Name, manifests.APIServerUnit)}
+	if manager.SignerInKeyFile {
+		needs = append(needs, resource.FileID(h.Name, pki.CAs()[0].Key.Path))
+	}
 	b.add(resource.Unit{Host: h.Name, Name: manifests.ControllerManagerUnit, Inputs: inputs, Serial: "kube-controller-manager",
-		Needs: []plan.ID{resource.UnitID(h.Name, manifests.APIServerUnit)}, Ports: []uint16{manifests.ControllerManagerPort}})
+		Needs: needs, Ports: []uint16{manifests.ControllerManagerPort}})
 	return nil
 }
 
@@ -145,7 +150,7 @@ func (b *builder) scheduler(h inventory.Host) error {
 	}
 	inputs := slices.Concat(b.files(h, files), b.releases(h, artifact.MasterReleases(b.Cluster), "kube-scheduler"),
 		b.certificates(h, pki.MasterCertificates(b.trustCluster(), pki.Host{Name: h.Name, Address: h.Address}), nil, "scheduler"),
-		[]plan.Item{config, sharedItem(h, caFile(pki.ClusterCA))})
+		[]plan.Item{config, b.sharedItem(h, caFile(pki.ClusterCA))})
 	b.add(resource.Unit{Host: h.Name, Name: manifests.SchedulerUnit, Inputs: inputs, Serial: "kube-scheduler",
 		Needs: []plan.ID{resource.UnitID(h.Name, manifests.APIServerUnit)}, Ports: []uint16{manifests.SchedulerPort}})
 	return nil

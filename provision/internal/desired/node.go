@@ -112,7 +112,7 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 		return err
 	}
 	files := []rendering{withDigests(unit), settings}
-	ca := sharedItem(h, caFile(pki.ClusterCA))
+	ca := b.sharedItem(h, caFile(pki.ClusterCA))
 	if b.Cluster.API.Endpoint != "" && h.Role == inventory.RoleNode {
 		b.clusterCA(h) // without an API endpoint, balancer has already added the CA certificate
 	}
@@ -125,6 +125,9 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	}
 	join, joining := b.join(h, append(slices.Clone(needs), ids(inputs)...))
 	b.add(join)
+	for _, step := range b.reissue(h) {
+		inputs = append(inputs, b.add(step))
+	}
 	// Record the cluster in the host's membership file. On a master, finishEtcdJoin does that.
 	if h.Role == inventory.RoleNode {
 		s := b.membership(h)
@@ -180,7 +183,11 @@ func (b *builder) kubeProxy(h inventory.Host, needs []plan.ID) error {
 			allowed = []plan.ID{proxyBindingID()}
 		}
 	}
-	inputs := slices.Concat(b.files(h, files), b.releases(h, b.nodeReleases, "kube-proxy"), []plan.Item{b.file(h, config, allowed...)})
+	inputs := slices.Concat(b.files(h, files), b.releases(h, b.nodeReleases, "kube-proxy"), []plan.Item{b.file(h, config, allowed...)},
+		b.rotatedInputs(h, caFile(pki.ClusterCA)))
+	for _, step := range b.reissue(h) {
+		inputs = append(inputs, step.Item())
+	}
 	started := b.add(resource.Unit{Host: h.Name, Name: manifests.KubeProxyUnit, Inputs: inputs, Serial: "kube-proxy", RampUp: true, MinUptime: minUptime,
 		Needs: append(slices.Clone(needs), resource.GateID(gateAPI), proxyBindingID(), joinID(h)),
 		Ports: []uint16{manifests.ProxyMetricsPort, manifests.ProxyHealthPort}})

@@ -14,7 +14,7 @@ import (
 
 // masterSummary summarizes the signs of an existing cluster that were found on the masters.
 type masterSummary struct {
-	caHolder    string   // first master with a complete trust bundle (the cluster's CAs and shared keys)
+	caHolder    string   // first master with the latest complete trust bundle (the cluster's CAs and shared keys)
 	noted       bool     // at least one master has the membership file that is written on joining
 	begun       []string // masters that have etcd's initial cluster settings
 	others      []string // masters in begun whose trust bundle differs from caHolder's
@@ -27,7 +27,7 @@ type masterSummary struct {
 // their parsed membership files, both by host name.
 func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, notes map[string]membership.Note) masterSummary {
 	var s masterSummary
-	uid := "" // the cluster's UID, which is the key ID of its CA
+	uid := "" // the cluster's UID, which is the key ID of its first CA
 	for _, n := range notes {
 		uid = n.UID // readNotes refuses differing UIDs
 	}
@@ -43,7 +43,7 @@ func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, note
 		switch err := checkBundle(snap, noted, uid); {
 		case err == nil:
 			seals[m.Name] = snap.Texts[trust.Seal().Path]
-			if s.caHolder == "" {
+			if s.caHolder == "" || trust.Generation(seals[m.Name]) > trust.Generation(seals[s.caHolder]) {
 				s.caHolder = m.Name
 			}
 		case noted:
@@ -66,7 +66,7 @@ func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, note
 	return s
 }
 
-// checkBundle returns nil if a master has a complete trust bundle and, if uid is set, its CA has that key ID.
+// checkBundle returns nil if a master has a complete trust bundle and, if uid is set, its CA is that cluster's.
 // Members installed by older versions of drover have no seal (the bundle's checksum file). So for a master with a
 // membership file (noted), it is enough that all files exist.
 func checkBundle(snap facts.Snapshot, noted bool, uid string) error {
@@ -82,7 +82,7 @@ func checkBundle(snap facts.Snapshot, noted bool, uid string) error {
 	if err != nil {
 		return fmt.Errorf("its %s: %w", cert, err)
 	}
-	if ca.KeyID != uid {
+	if ca.ClusterUID() != uid {
 		return fmt.Errorf("its %s is not the cluster's", cert)
 	}
 	return nil

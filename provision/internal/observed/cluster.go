@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/access"
 	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/cluster"
@@ -14,6 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/trust"
 )
 
 // This file holds the second half of Collect: after the hosts have been read over SSH, it queries the Kubernetes API
@@ -49,6 +51,9 @@ func (c *collector) askCluster(ctx context.Context) {
 		if len(c.Cluster.ServingBigIPs()) > 0 {
 			c.API.Balancing = balancing.Find(ctx, c.State.Access, c.Cluster).WithPods(ctx, c.State.Access)
 		}
+	}
+	if c.want.Rotates == trust.CA {
+		c.API.Kubeconfigs.Grants, c.API.Kubeconfigs.Err = kubeconfigs(ctx, c.State.Access)
 	}
 	c.API.Objects = c.prefetched()
 }
@@ -98,6 +103,14 @@ func (c *collector) recordedMasters() []string {
 		}
 	}
 	return names
+}
+
+func kubeconfigs(ctx context.Context, a *cluster.Client) ([]access.Grant, error) {
+	api, err := a.API(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return access.List(ctx, api)
 }
 
 // peers maps each BIG-IP for which drover created a Calico BGPPeer to the state of its BGP password.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/trust"
 )
 
 // Scope describes which hosts a command affects, and how.
@@ -28,6 +29,8 @@ type Scope struct {
 	Upgrades bool
 	// Defragments means that the command gives etcd room again, so the status of its members is read.
 	Defragments bool
+	// Rotates says which keys the command rotates, if any.
+	Rotates trust.Kind
 	// Workloads means that the command evicts pods, so all pods and disruption budgets are read as well.
 	Workloads bool
 	// AnyState means that the command works whatever state the hosts and the cluster are in. What is wrong with

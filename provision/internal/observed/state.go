@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/droverctl/drover/provision/internal/access"
 	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/cluster"
@@ -69,6 +70,14 @@ type API struct {
 	Kubelets Kubelets
 	// Balancing is read only with Request.Health, or with its Pods if pods will be evicted.
 	Balancing balancing.Found
+	// Kubeconfigs are read only if the CAs are rotated.
+	Kubeconfigs Kubeconfigs
+}
+
+// Kubeconfigs are those that `drover kubeconfig` has issued, unless Err is set.
+type Kubeconfigs struct {
+	Grants []access.Grant
+	Err    error
 }
 
 // Etcd holds the data read from etcd. Status and Members are read only if masters join, or are removed,

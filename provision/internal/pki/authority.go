@@ -9,7 +9,9 @@ import (
 	"fmt"
 	"math/big"
 	"net/netip"
+	"net/url"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -52,12 +54,39 @@ type Leaf struct {
 
 // NewCA creates a self-signed CA.
 func NewCA(commonName string, now time.Time, validity time.Duration) (Authority, error) {
+	return selfSigned(commonName, nil, now, validity)
+}
+
+// uidPrefix starts the URI in a successor's certificate that has the cluster's UID.
+const uidPrefix = "urn:drover:cluster:"
+
+// NewSuccessor creates a CA that replaces another one. Its certificate names the cluster's UID, which stays.
+func NewSuccessor(commonName, uid string, now time.Time, validity time.Duration) (Authority, error) {
+	name, err := url.Parse(uidPrefix + uid)
+	if err != nil {
+		return Authority{}, fmt.Errorf("pki: make CA %s: %w", commonName, err)
+	}
+	return selfSigned(commonName, []*url.URL{name}, now, validity)
+}
+
+// ClusterUID returns the UID of the cluster whose CA d describes: the key ID of its first CA.
+func (d Description) ClusterUID() string {
+	for _, name := range d.SANs {
+		if uid, ok := strings.CutPrefix(name, "URI:"+uidPrefix); ok {
+			return uid
+		}
+	}
+	return d.KeyID
+}
+
+func selfSigned(commonName string, names []*url.URL, now time.Time, validity time.Duration) (Authority, error) {
 	key, err := NewKey()
 	if err != nil {
 		return Authority{}, err
 	}
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: commonName},
+		URIs:                  names,
 		NotBefore:             now.Add(-slack),
 		NotAfter:              now.Add(validity),
 		KeyUsage:              x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,

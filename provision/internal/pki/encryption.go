@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 
 	"sigs.k8s.io/yaml"
 )
@@ -42,17 +43,63 @@ func (k EncryptionKey) MarshalText() ([]byte, error) { return []byte(k.String())
 // 200,000 writes. The CIS benchmark (1.2.28) accepts secretbox. identity comes last, so that data
 // from before the encryption can be read.
 func EncryptionConfig(k EncryptionKey) ([]byte, error) {
-	if k.text == nil {
-		return nil, errors.New("pki: encryption configuration: no key")
+	return EncryptionConfigOf([]NamedKey{{"key1", k}})
+}
+
+// NamedKey is a key of the encryption configuration.
+type NamedKey struct {
+	Name string
+	Key  EncryptionKey
+}
+
+// EncryptedWith returns how a value in etcd begins that the key with that name has encrypted.
+func EncryptedWith(name string) []byte { return []byte("k8s:enc:secretbox:v1:" + name + ":") }
+
+// ParseEncryptionConfig returns the keys of a configuration. It refuses one with more than EncryptionConfigOf writes.
+// Its errors contain nothing of the text.
+func ParseEncryptionConfig(text []byte) ([]NamedKey, error) {
+	foreign := errors.New("pki: the encryption configuration is not as drover writes it")
+	var config struct {
+		Resources []struct {
+			Providers []struct {
+				Secretbox struct {
+					Keys []struct{ Name, Secret string }
+				}
+			}
+		}
 	}
+	if yaml.Unmarshal(text, &config) != nil || len(config.Resources) == 0 || len(config.Resources[0].Providers) == 0 {
+		return nil, foreign
+	}
+	var keys []NamedKey
+	for _, k := range config.Resources[0].Providers[0].Secretbox.Keys {
+		keys = append(keys, NamedKey{k.Name, EncryptionKey{&k.Secret}})
+	}
+	again, err := EncryptionConfigOf(keys)
+	var have, want any
+	if err != nil || yaml.Unmarshal(text, &have) != nil || yaml.Unmarshal(again, &want) != nil || !reflect.DeepEqual(have, want) {
+		return nil, foreign
+	}
+	return keys, nil
+}
+
+// EncryptionConfigOf is like EncryptionConfig, with several keys. The first one encrypts.
+func EncryptionConfigOf(keys []NamedKey) ([]byte, error) {
 	type object = map[string]any
+	var list []object
+	for _, k := range keys {
+		if k.Key.text == nil {
+			return nil, errors.New("pki: encryption configuration: no key")
+		}
+		list = append(list, object{"name": k.Name, "secret": *k.Key.text})
+	}
 	return yaml.Marshal(object{
 		"apiVersion": "apiserver.config.k8s.io/v1",
 		"kind":       "EncryptionConfiguration",
 		"resources": []object{{
 			"resources": []string{"secrets"},
 			"providers": []object{
-				{"secretbox": object{"keys": []object{{"name": "key1", "secret": *k.text}}}},
+				{"secretbox": object{"keys": list}},
 				{"identity": object{}},
 			},
 		}},

@@ -21,14 +21,14 @@ func Lifetime(ca Description, now time.Time) diag.Problems {
 		Code:    CodeCAEnds,
 		Summary: fmt.Sprintf("the CA %s expires on %s, in %d days", ca.CommonName, date(ca.NotAfter), int(left/(24*time.Hour))),
 		Detail:  "Certificates that it signed become invalid then, and it cannot issue any that last longer.",
-		Fix:     "plan its replacement: all hosts must trust both the old and the new CA before the new one issues certificates; drover has no command for that yet",
+		Fix:     "replace it with `drover certs rotate ca`",
 	}
 	switch {
 	case left <= 0:
 		p.Code = CodeCAEnded
 		p.Summary = fmt.Sprintf("the CA %s expired on %s", ca.CommonName, date(ca.NotAfter))
 		p.Detail = "Certificates that it signed are no longer accepted."
-		p.Fix = "check the clocks of this machine and of the masters; if they are correct, replace this CA by hand: drover has no command for that yet"
+		p.Fix = "check the clocks of this machine and of the masters; if they are correct, replace this CA by hand: `drover certs rotate ca` needs a CA that is still valid"
 	case left < FailCABefore: // an error, the default severity
 	case left < WarnCABefore:
 		p.Severity = diag.Warning

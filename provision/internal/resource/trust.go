@@ -3,6 +3,7 @@ package resource
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
@@ -31,8 +32,16 @@ type Shared struct {
 // Item returns the plan item, with the placeholder clusterOwn as the wanted content.
 func (s Shared) Item() plan.Item {
 	return plan.Item{ID: FileID(s.Host, s.File.Path), Needs: s.Needs, Want: plan.State{
-		"content": clusterOwn, "mode": modeText(s.File.Mode), "owner": ownerText(s.File.Owner),
+		"content": s.content(), "mode": modeText(s.File.Mode), "owner": ownerText(s.File.Owner),
 	}}
+}
+
+// content returns the placeholder. A rotation changes it, which restarts the units that read the file.
+func (s Shared) content() string {
+	if n := s.Bundle.Rotations().Version(s.File.Path); n > 0 {
+		return fmt.Sprintf("%s, version %d", clusterOwn, n+1)
+	}
+	return clusterOwn
 }
 
 // Scope returns the path of the file.
@@ -47,7 +56,7 @@ func (s Shared) Observe(_ context.Context, seen Observation) (plan.State, error)
 	state, err := fileState(snap, s.File.Path)
 	if err == nil && state != nil {
 		if state["content"] == s.Bundle.Digest(s.File.Path) {
-			state["content"] = clusterOwn
+			state["content"] = s.content()
 		} else {
 			state["content"] = "another"
 		}

@@ -21,6 +21,7 @@ type Bundle struct {
 	shared      map[string][]byte         // file contents, by path on a master
 	digests     map[string]string         // by path, from a master's checksum file; only set without keys
 	signed      map[pki.CAName]clientCert // client certificates that a master signed; only set without keys
+	rotations   Rotations
 }
 
 // caValidity is the lifetime of a CA. It is long because rotating a CA affects every component.
@@ -119,28 +120,39 @@ func Parse(out []byte) (*Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := b.load(); err != nil {
+		return nil, err
+	}
+	return b, nil
+}
+
+// load checks the bundle's files, and fills in what follows from them.
+func (b *Bundle) load() error {
 	for _, f := range Files() {
 		if len(b.shared[f.Path]) == 0 {
-			return nil, fmt.Errorf("%w: %s is missing", ErrIncomplete, f.Path)
+			return fmt.Errorf("%w: %s is missing", ErrIncomplete, f.Path)
 		}
+	}
+	if err := b.followRecords(); err != nil {
+		return err
 	}
 	for _, ca := range pki.CAs() {
 		a, err := pki.ParseAuthority(b.shared[ca.Cert.Path], b.shared[ca.Key.Path])
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", ca.Cert.Path, err)
+			return fmt.Errorf("%s: %w", ca.Cert.Path, err)
 		}
 		b.authorities[ca.Name] = a
 	}
 	private, public := pki.ServiceAccountKey().Path, pki.ServiceAccountPub().Path
 	sa, err := pki.ParseKey(b.shared[private])
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", private, err)
+		return fmt.Errorf("%s: %w", private, err)
 	}
 	if !sa.FitsPublic(b.shared[public]) {
-		return nil, fmt.Errorf("%s: it is not the public half of %s", public, private)
+		return fmt.Errorf("%s: it is not the public half of %s", public, private)
 	}
 	b.seal()
-	return b, nil
+	return nil
 }
 
 // Files are the files the bundle consists of, on every master.
@@ -152,11 +164,11 @@ func Files() []pki.File {
 	return append(files, pki.ServiceAccountKey(), pki.ServiceAccountPub(), pki.EncryptionFile())
 }
 
-// Authority returns the named CA.
+// Authority returns the named CA: during a rotation, the one that signs.
 func (b *Bundle) Authority(name pki.CAName) pki.Authority { return b.authorities[name] }
 
-// UID returns the key ID of the cluster CA. It distinguishes clusters with the same name and is not secret.
-func (b *Bundle) UID() string { return b.Authority(pki.ClusterCA).Describe().KeyID }
+// UID returns the key ID of the cluster's first CA. It distinguishes clusters with the same name and is not secret.
+func (b *Bundle) UID() string { return b.Authority(pki.ClusterCA).Describe().ClusterUID() }
 
 // Content returns the content of one of the bundle's files.
 func (b *Bundle) Content(path string) []byte { return b.shared[path] }

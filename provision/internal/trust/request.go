@@ -87,10 +87,13 @@ func (r *Request) Parse(out []byte) (*Bundle, error) {
 		return nil, err
 	}
 	seal := string(b.shared[Seal().Path])
-	if seal == "" {
+	if unsealed(seal) {
 		return nil, ErrUnsealed
 	}
 	b.digests = parseSeal(seal)
+	if b.rotations, err = ParseRotations(seal); err != nil {
+		return nil, err
+	}
 	for _, ca := range pki.CAs() {
 		cert, err := pki.ParseCertificate(b.shared[ca.Cert.Path])
 		if err != nil {

@@ -23,17 +23,26 @@ func (b *Bundle) seal() {
 	for _, f := range Files() {
 		fmt.Fprintf(&text, "%s %s\n", b.Digest(f.Path), f.Path)
 	}
-	b.shared[Seal().Path] = []byte(text.String())
+	b.shared[Seal().Path] = []byte(text.String() + b.records())
 }
 
-// ErrUnsealed means that a master has no seal file: its bundle is incomplete, or was written by an older drover.
+// changing starts the seal while a rotation writes its next stage. Such a seal lists no digests.
+const changing = "changing\n"
+
+func unsealed(seal string) bool { return seal == "" || strings.HasPrefix(seal, changing) }
+
+// ErrUnsealed means that a master has no seal file: its bundle is incomplete, is being changed by a rotation, or
+// was written by an older drover.
 var ErrUnsealed = errors.New("it has no " + Seal().Path)
 
 // CheckSeal verifies a master's files against the content of its seal file. digest returns a file's digest, or "" if the file is
 // missing.
 func CheckSeal(seal string, digest func(path string) string) error {
-	if seal == "" {
+	if unsealed(seal) {
 		return ErrUnsealed
+	}
+	if _, err := ParseRotations(seal); err != nil {
+		return err
 	}
 	sums := parseSeal(seal)
 	for _, f := range Files() {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
@@ -17,6 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/restore"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/operation"
@@ -59,13 +61,15 @@ func world(o Operation, masters string) operation.Input {
 	return in
 }
 
+// from returns the restore of a backup that a version of etcd has made.
+func from(cluster, version string) Operation {
+	file := &backup.File{Manifest: backup.Manifest{Cluster: cluster, UID: "u"}, Keys: &trust.Bundle{}}
+	file.Manifest.Snapshot.SHA256, file.Manifest.Snapshot.Version = "digest", version
+	return Operation{From: &Backup{file: file}}
+}
+
 func TestRefusals(t *testing.T) {
 	lost := func(names ...string) Operation { return Operation{Lost: names} }
-	from := func(cluster, version string) Operation {
-		file := &backup.File{Manifest: backup.Manifest{Cluster: cluster, UID: "u"}, Keys: &trust.Bundle{}}
-		file.Manifest.Snapshot.SHA256, file.Manifest.Snapshot.Version = "digest", version
-		return Operation{From: &Backup{file: file}}
-	}
 	sign := func(s restore.Sign) func(*observed.State) {
 		return func(state *observed.State) { state.Etcd.Recovery.Gone[0].Sign = s }
 	}
@@ -129,6 +133,35 @@ func TestOrder(t *testing.T) {
 	for _, id := range []plan.ID{"m2/recovery:begun", "m1/lost-master:stopped", "n1/unit:" + manifests.HAProxyUnit, "n1/file:" + identity.RecoveryPath} {
 		if !slices.Contains(p.Wanted.Items[i].Needs, id) {
 			t.Errorf("the data do not wait for %s", id)
+		}
+	}
+}
+
+// A backup fits nodes as long as it knows the CA of their certificates.
+func TestBackupFromBeforeARotation(t *testing.T) {
+	now := time.Now()
+	keys, err := trust.Generate(now.Add(-time.Hour))
+	stages := map[trust.Stage]*trust.Bundle{"": keys}
+	for _, stage := range trust.CA.Stages() {
+		if err == nil {
+			keys, err = keys.Advance(trust.CA, now)
+		}
+		stages[stage] = keys
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		backup, node trust.Stage
+		refused      bool
+	}{{"", "", false}, {"", trust.Waiting, false}, {"", trust.Active, true}, {"", trust.Done, true}, {trust.Waiting, trust.Done, false}, {trust.Done, "", false}} {
+		o := from("prod", "3.6.0")
+		o.From.file.Keys = stages[tt.backup]
+		in := world(o, "e")
+		in.Observed.Probes["n1"].Texts[pki.CAs()[0].Cert.Path] = string(stages[tt.node].Trusted(pki.ClusterCA))
+		r := recovering{Operation: o, in: in, survivor: in.Cluster.KubeMasters[0]}
+		if err := r.checkBackup(); (err != nil) != tt.refused {
+			t.Errorf("a backup from the stage %q, a node in %q: %v", tt.backup, tt.node, err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,7 +12,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // hasQuorum reports whether a read went through etcd's quorum.
@@ -160,5 +163,22 @@ func (r *recovering) checkBackup() error {
 			return fmt.Errorf("%s has another %s than the backup, and a key is never overwritten\n  fix: use a backup that was taken since the keys were rotated, or an empty machine", r.survivor.Name, f.Path)
 		}
 	}
+	if ahead := r.withNewerCA(); len(ahead) > 0 {
+		return fmt.Errorf("the backup is from before the CAs were rotated, and its API would refuse the kubelets of %s\n"+
+			"  fix: use a newer backup. If there is none, `drover reset` these nodes first: `drover apply` adds them again afterwards", listing.Short(ahead, 5))
+	}
 	return nil
+}
+
+// withNewerCA returns the nodes whose certificates are from a CA that was made after the backup.
+func (r *recovering) withNewerCA() (names []string) {
+	keys := r.From.file.Keys
+	for _, n := range r.in.Cluster.KubeNodes {
+		signs, err := pki.ParseCertificate([]byte(r.in.Observed.Probes[n.Name].Texts[pki.CAs()[0].Cert.Path])) // it comes first
+		if err == nil && signs.NotBefore.After(keys.Authority(pki.ClusterCA).Cert.NotBefore) &&
+			!bytes.Contains(keys.Trusted(pki.ClusterCA), pki.Authority{Cert: signs}.CertPEM()) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }

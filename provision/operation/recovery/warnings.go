@@ -88,7 +88,7 @@ func (r *recovering) warnOfBackup() {
 		r.warnf("the backup has no Node of %s: `drover apply` makes it again", listing.Short(joined, mostNamed))
 	}
 	if len(distrust) > 0 {
-		r.warnf("%s has another %s than the backup: if the CA was rotated since, such a host must be reset and join again", listing.Short(distrust, mostNamed), ca)
+		r.warnf("%s has another %s than the backup: such a host may not reach the API until `drover apply` has run, so run that at once", listing.Short(distrust, mostNamed), ca)
 	}
 	c := r.in.Cluster
 	if recorded := r.in.Observed.Probes[r.survivor.Name].Texts[versions.Path] != ""; !recorded && !(c.Calico.Where.Written("version") && c.CoreDNS.Where.Written("version")) {
