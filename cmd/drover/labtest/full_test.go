@@ -98,13 +98,19 @@ func (c *cluster) fillAndMend(t *testing.T) {
 	setQuota(16) // the objects that filled the former quota may just fit it without the free pages
 	c.shows(t, defrag, 1, "etcd is still full", "quota-backend-bytes")
 	setQuota(96)
-	if c.Masters > 1 { // the alarm is still raised
-		c.shows(t, "reset kube-master-3 --confirm="+c.Name, 0, "a snapshot of etcd was saved")
-		c.Missing = []string{"kube-master-3"}
-		c.set(t, c.shape)
+	// The alarm is still raised. A master leaves etcd, but taking its right to write away is itself a write.
+	reset := "reset kube-master-3 --confirm=" + c.Name
+	if c.Masters > 1 {
+		c.shows(t, reset, 1, "a snapshot of etcd was saved", "write ConfigMap drover-addresses", "fix: `drover etcd defrag`")
 	}
 	c.tells(t, defrag, 0)
 	c.kubectl(t, "create", "configmap", "again")
+	if c.Masters > 1 {
+		c.tells(t, reset, 0)
+		if left := c.kubectl(t, "get", "nodes", "-o", "name") + c.kubectl(t, "get", "-n", "kube-system", "configmap", "drover-addresses", "-o", "jsonpath={.data}"); strings.Contains(left, "kube-master-3") {
+			t.Errorf("the cluster still knows kube-master-3: %s", left)
+		}
+	}
 }
 
 // etcdQuota returns the arguments that set etcd's quota.
