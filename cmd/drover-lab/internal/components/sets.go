@@ -27,6 +27,10 @@ const stripped = "-s -w"
 // upgrade test (make soak) uses them.
 const nextPatch = "next-"
 
+// otherMinor is the name prefix of the sets that hold a neighbouring minor version of another set: the one before
+// for Kubernetes, the one after for etcd and containerd. Only the tests of minor upgrades (make soak) use them.
+const otherMinor = "minor-"
+
 // named fixes the name argument of a recipe function that serves several versions. The name selects the file
 // NAME.mod, and with it the version.
 func named(name string, set func(fs.FS, string) (recipe, error)) func(fs.FS) (recipe, error) {
@@ -36,7 +40,7 @@ func named(name string, set func(fs.FS, string) (recipe, error)) func(fs.FS) (re
 // recipes returns all sets. Small ones come first, so that a broken build environment fails early.
 func recipes(files fs.FS) ([]recipe, error) {
 	makers := []func(fs.FS) (recipe, error){
-		pauseSet, runcSet, cniSet, named("etcd", etcdSet), containerdSet, corednsSet, calicoSet,
+		pauseSet, runcSet, cniSet, named("etcd", etcdSet), named("containerd", containerdSet), corednsSet, calicoSet,
 	}
 	kubernetes, err := fs.Glob(files, "components/kubernetes*.mod")
 	if err != nil {
@@ -46,14 +50,15 @@ func recipes(files fs.FS) ([]recipe, error) {
 		name := strings.TrimSuffix(path.Base(file), ".mod")
 		makers = append(makers, named(name, kubernetesSet))
 	}
-	makers = append(makers, named(nextPatch+"etcd", etcdSet), named(nextPatch+"kubernetes", kubernetesSet), kubeadmSet)
+	makers = append(makers, named(nextPatch+"etcd", etcdSet), named(nextPatch+"kubernetes", kubernetesSet), kubeadmSet,
+		named(otherMinor+"etcd", etcdSet), named(otherMinor+"containerd", containerdSet), named(otherMinor+"kubernetes", kubernetesSet))
 	var all []recipe
 	for _, make := range makers {
 		r, err := make(files)
 		if err != nil {
 			return nil, err
 		}
-		r.optional = r.optional || strings.HasPrefix(r.name, nextPatch)
+		r.optional = r.optional || strings.HasPrefix(r.name, nextPatch) || strings.HasPrefix(r.name, otherMinor)
 		all = append(all, r)
 	}
 	images, err := imageSets(all)
@@ -159,9 +164,9 @@ func etcdSet(files fs.FS, name string) (recipe, error) {
 	return r, nil
 }
 
-func containerdSet(files fs.FS) (recipe, error) {
+func containerdSet(files fs.FS, name string) (recipe, error) {
 	const module = "github.com/containerd/containerd/v2"
-	r, err := moduleSet(files, "containerd", module)
+	r, err := moduleSet(files, name, module)
 	if err != nil {
 		return recipe{}, err
 	}
