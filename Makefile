@@ -77,7 +77,7 @@ soak: build ## full counts, in parts of at most an hour: PART=… runs one, else
 	@$(LAB_ENV) .ci/soak $(PART)
 
 bench: build ## figures: simulated fleets of a thousand hosts, capacity of five thousand, real sshds, Ansible's time beside drover's; how long labs and clusters take to come up, by phase, what they use, and kubeadm's time beside drover's
-	DROVER=$(CURDIR)/bin/drover $(GO) test -count=1 -run '^$$' -bench . -benchtime 1x -timeout 60m ./cmd/drover/fleetbench
+	DROVER=$(CURDIR)/bin/drover $(GO) test -count=1 -run '^$$' -bench . -benchtime 1x -timeout 90m ./cmd/drover/fleetbench
 	$(GO) test -count=1 -run '^$$' -bench . -benchtime 3x -timeout 60m ./provision/internal/capacity
 	$(GO) test -count=1 -run '^$$' -bench . -benchtime 1x -timeout 60m ./provision/controller/loadbalancer
 	$(LAB_ENV) $(GO) test -count=1 -run '^$$' -bench . -benchtime 3x -timeout 60m ./cmd/drover-lab/labtest

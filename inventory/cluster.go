@@ -243,7 +243,7 @@ func (c *Cluster) Without(drop func(Host) bool) *Cluster {
 }
 
 // Assumed returns the problems that were found by assuming drover's default version for components whose
-// version the inventory omits. They apply to a new cluster, but not necessarily to an existing one, which
+// version the inventory omits, and the flags that only an earlier version has. They apply to a new cluster, but not necessarily to an existing one, which
 // keeps its installed versions.
 func (c *Cluster) Assumed() diag.Problems {
 	c.sources.quote(c.assumed)

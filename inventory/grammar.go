@@ -47,7 +47,7 @@ var clusterSpec = blockSpec{
 	help: "The cluster: its name, its masters and its networks. Every inventory has one.",
 	attrs: []attrSpec{
 		{name: "kubernetes", example: `"1.37.2"`, restarts: "kube-apiserver, kube-controller-manager, kube-proxy, kube-scheduler, kubelet",
-			help: "The version of Kubernetes. It can be changed to other patch releases of the same minor version."},
+			help: "The version of Kubernetes. `drover upgrade` changes it, by one minor version at a time."},
 		{name: "masters", example: `["kube-master-1", "kube-master-2", "kube-master-3"]`,
 			unset: "none; `validate` and `capacity --tier 0` work without it",
 			help:  "The names of all `kube_master` blocks. A missing file must not make a smaller, second cluster."},

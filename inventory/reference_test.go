@@ -34,8 +34,8 @@ most of them.
 
 **On a cluster that exists**, ` + "`drover apply`" + ` makes what you changed. "Restarts" says which services
 or pods that restarts; without that word, nothing restarts. Versions of Kubernetes, etcd, containerd,
-runc and the CNI plugins are changed by ` + "`drover upgrade`" + `. Defaults of versions are for a
-new cluster: one that exists keeps what it has.
+runc and the CNI plugins, and Calico's minor version, are changed by ` + "`drover upgrade`" + `. Defaults of
+versions are for a new cluster: one that exists keeps what it has.
 `)
 	specs := map[string]blockSpec{}
 	for _, b := range rootSpec.blocks {

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,7 +46,7 @@ func (s settingsChecker) program(name, version string, w Where, flags Args, conf
 	if version == "" || len(flags)+len(config) == 0 { // an invalid version is reported elsewhere
 		return
 	}
-	p := upstream.Find(name)
+	p := upstream.Find(name, version)
 	report := func(at diag.Range, problem diag.Problem) {
 		problem.At = &at
 		if !p.Covers(version) { // the record is for another version, so only warn
@@ -54,7 +55,8 @@ func (s settingsChecker) program(name, version string, w Where, flags Args, conf
 		}
 		if key := problem.Error(); !s.reported[key] {
 			s.reported[key] = true
-			if problem.Severity == diag.Error && !s.written {
+			// A retired flag is right for a cluster that has yet to be upgraded.
+			if problem.Severity == diag.Error && (!s.written || problem.Code == CodeRetiredSetting) {
 				s.d.cluster.assumed = append(s.d.cluster.assumed, problem)
 				return
 			}
@@ -62,7 +64,12 @@ func (s settingsChecker) program(name, version string, w Where, flags Args, conf
 		}
 	}
 	for _, flag := range sortedKeys(flags) {
-		if !slices.Contains(p.Flags, flag) {
+		if p.Retired(flag) {
+			report(w.AtKey("extra_args", flag), diag.Problem{
+				Code: CodeRetiredSetting, Summary: fmt.Sprintf("%s %s no longer has the flag %q", name, p.Version, flag),
+				Detail: "The program does not start with an unknown flag.", Fix: cmp.Or(Instead(name, version, flag), "remove it"),
+			})
+		} else if !slices.Contains(p.Flags, flag) {
 			report(w.AtKey("extra_args", flag), diag.Problem{
 				Code: CodeUnknownSetting, Summary: fmt.Sprintf("%s %s has no flag %q", name, p.Version, flag),
 				Detail: "The program does not start with an unknown flag.", Fix: settingFix(flag, p.Flags),

@@ -266,7 +266,7 @@ func TestDefaultVersions(t *testing.T) {
 		"etcd": c.Etcd.Version, "kube-apiserver": c.Kubernetes, "kube-controller-manager": c.Kubernetes,
 		"kube-scheduler": c.Kubernetes, "kube-proxy": c.Kubernetes, "kubelet": c.Kubernetes,
 	} {
-		if known := upstream.Find(name).Version; known != version {
+		if known := upstream.Find(name, version).Version; known != version {
 			t.Errorf("the flags of %s are known for version %s, not %s: go test ./internal/upstream -update", name, known, version)
 		}
 	}

@@ -20,3 +20,28 @@ func DefaultVersions() Versions {
 		CNI: c.CNI.Version, Pause: c.Pause.Version, CoreDNS: c.CoreDNS.Version, Calico: c.Calico.Version,
 	}
 }
+
+// Supported are the minor versions that drover supports, by component, the oldest first. The lab has run each.
+type Supported struct {
+	Kubernetes []string `json:"kubernetes"`
+	Etcd       []string `json:"etcd"`
+	Containerd []string `json:"containerd"`
+	Calico     []string `json:"calico"`
+}
+
+// SupportedVersions returns the minor versions that drover supports.
+func SupportedVersions() Supported {
+	return Supported{Kubernetes: []string{"1.36", "1.37"}, Etcd: []string{"3.6", "3.7"}, Containerd: []string{"2.2", "2.3"}, Calico: []string{"3.30"}}
+}
+
+// Upgrade is a change of a component's version.
+type Upgrade struct {
+	Component string `json:"component"` // its name in the inventory
+	From      string `json:"from"`
+	To        string `json:"to"`
+}
+
+// ProvenUpgrades returns the upgrades that `make soak PART=minor` makes and takes back in the lab, under load.
+func ProvenUpgrades() []Upgrade {
+	return []Upgrade{{"kubernetes", "1.36.7", "1.37.2"}, {"etcd", "3.6.16", "3.7.4"}, {"containerd", "2.2.9", "2.3.8"}}
+}

@@ -3,6 +3,7 @@ package manifests
 import (
 	"io/fs"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -55,6 +56,18 @@ func (a args) lines() []string {
 		out = append(out, quote("--"+name+"="+a[name]))
 	}
 	return out
+}
+
+// flagLine matches a line that args.lines has rendered.
+var flagLine = regexp.MustCompile(`(?m)^  "?--([^=\s]+)=(.*?)"?(?: \\)?$`)
+
+// Flags returns the flags in a rendered unit, by their names. Special characters in values stay escaped.
+func Flags(unit []byte) map[string]string {
+	flags := map[string]string{}
+	for _, m := range flagLine.FindAllStringSubmatch(string(unit), -1) {
+		flags[m[1]] = m[2]
+	}
+	return flags
 }
 
 // quote escapes an argument of ExecStart=. systemd would otherwise expand % and $ and split it at

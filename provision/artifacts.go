@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +20,8 @@ type LockOptions struct {
 	ReplaceImages bool   // replace the digests of images that have changed
 	NoImages      bool   // use images by tag, and drop their digests
 	Cache         string // directory for downloads; "" disables caching
+	// Via are further releases of Kubernetes, through which an upgrade passes.
+	Via []string
 }
 
 // LockArtifacts downloads every release file (binary, archive or manifest) that the inventory needs, and pins its
@@ -31,7 +34,17 @@ func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, onL
 		return err
 	}
 	from := fetcher(c, o.Cache)
-	lock, err := have.Extend(ctx, from, artifact.All(c), o.Replace, func(r artifact.Release, digest string, published bool) {
+	releases := artifact.All(c)
+	for _, version := range o.Via {
+		other := *c
+		other.Kubernetes = version
+		for _, r := range artifact.All(&other) {
+			if !slices.Contains(releases, r) {
+				releases = append(releases, r)
+			}
+		}
+	}
+	lock, err := have.Extend(ctx, from, releases, o.Replace, func(r artifact.Release, digest string, published bool) {
 		onLocked(r.Component, r.Version, digest, published)
 	})
 	if err != nil {

@@ -7,11 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"filippo.io/age"
 
 	"github.com/droverctl/drover/provision/internal/backup"
 	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/local"
 	"github.com/droverctl/drover/provision/internal/membership"
@@ -24,6 +26,8 @@ type BackupRequest struct {
 	To         string // a file, or a directory in which it is named after the cluster and the time
 	Recipients []age.Recipient
 	Drover     string // the version of this program
+	// BeforeUpgrade uses the snapshot that the last upgrade has taken, and so needs no running etcd.
+	BeforeUpgrade bool
 }
 
 // Backup is a file with a snapshot of etcd and the cluster's keys.
@@ -56,7 +60,12 @@ func (l *Lock) backup(ctx context.Context, unusable map[string]error, r BackupRe
 	if err != nil {
 		return out, err
 	}
-	s, err := l.takeSnapshot(ctx, out.Unreachable, "")
+	var s Snapshot
+	if r.BeforeUpgrade {
+		s.Taken, now, err = l.snapshotBeforeUpgrade(ctx, out.Unreachable)
+	} else {
+		s, err = l.takeSnapshot(ctx, out.Unreachable, "")
+	}
 	if err != nil {
 		return out, err
 	}
@@ -70,6 +79,31 @@ func (l *Lock) backup(ctx context.Context, unusable map[string]error, r BackupRe
 		return out, fmt.Errorf("%s was not written: %w", out.File, err)
 	}
 	return out, nil
+}
+
+// snapshotBeforeUpgrade verifies the snapshot that the last upgrade has kept on a master, and returns when it was taken.
+func (l *Lock) snapshotBeforeUpgrade(ctx context.Context, leftOut map[string]error) (snapshot.Taken, time.Time, error) {
+	c := l.client
+	var masters []facts.Snapshot
+	for _, m := range c.cluster.KubeMasters {
+		if leftOut[m.Name] != nil {
+			continue
+		}
+		found, err := facts.Probe(ctx, c.fleet.Reader(m.Name), snapshot.Scope())
+		if err != nil {
+			return snapshot.Taken{}, time.Time{}, err
+		}
+		masters = append(masters, found)
+	}
+	kept := snapshot.BeforeUpgrade(masters)
+	if kept == nil {
+		return snapshot.Taken{}, time.Time{}, fleet.WithUnreachable(leftOut, errors.New("no master that was reached has a snapshot in "+snapshot.BeforeUpgradeDir))
+	}
+	master, err := c.fleet.Writer(kept.Host, l.lease)
+	if err != nil {
+		return snapshot.Taken{}, time.Time{}, err
+	}
+	return snapshot.Describe(ctx, master, kept.Path)
 }
 
 // backupPath returns "to", or the file "name" in it if it is a directory.

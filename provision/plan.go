@@ -30,6 +30,7 @@ type Plan struct {
 	// Unreachable has the error of each host that the plan leaves out.
 	Unreachable map[string]error
 	Warnings    []string
+	Notes       []string // what explains the plan to the operator
 	Unseen      []string // the warnings about parts of the cluster that could not be observed
 	Waiting     []string // the warnings about a pending upgrade or change of a BGP password
 
@@ -63,7 +64,7 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error)
 		details.Add(ctx, &changes, found.Cluster, masters, proposal.Wanted.Resources, c.reader)
 	}
 	return &Plan{
-		Plan: changes, Unreachable: found.Unreachable, Waiting: found.Waiting,
+		Plan: changes, Unreachable: found.Unreachable, Waiting: found.Waiting, Notes: proposal.Notes,
 		Warnings: slices.Concat(found.Warnings, proposal.Warnings, render.controllerWarnings(), unseen), Unseen: slices.Concat(found.Unseen, unseen),
 		found: found, proposal: proposal, madeUnder: c.lock,
 	}, err
@@ -192,6 +193,9 @@ func (p *Plan) Bootstraps() bool {
 // Waves returns the nodes to replace, in batches that can be out of service at the same time. nil means a
 // single batch.
 func (p *Plan) Waves() [][]string { return p.proposal.Waves }
+
+// Continues reports whether the command has to plan again after this plan is applied.
+func (p *Plan) Continues() bool { return p.proposal.Continues }
 
 // StillListed returns the removed machines that the inventory still lists. The next apply would add them again.
 func (p *Plan) StillListed() []string {

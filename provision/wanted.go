@@ -114,7 +114,7 @@ func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desi
 
 // isAsAssumed reports whether the first rendering is still valid. That requires a run on all hosts with none
 // unreachable, no master joining, no machine leaving or replaced, no members missing from the inventory (Kept), no
-// kubelet reservations, and the same versions on all hosts. It is always false for an upgrade, whose systemd units
+// kubelet reservations, and the same versions on all hosts, for which the flags are written. It is always false for an upgrade, whose systemd units
 // must be rendered with rollback enabled even if an interrupted run has already switched every program.
 func (w *rendering) isAsAssumed() bool {
 	if none, _ := w.withoutController(); len(none) > 0 { // the first rendering has a controller on each master
@@ -123,8 +123,9 @@ func (w *rendering) isAsAssumed() bool {
 	if w.State.Etcd.Recovery.Latest.Number > 0 || len(w.bundle.Rotations()) > 0 { // the first rendering knows of neither
 		return false
 	}
-	return !w.Scope.Upgrades && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Empty() &&
-		!w.Scope.Partial(w.Cluster) && !w.Cluster.Capacity.Reserves() && !versions.Mixed(w.Cluster, w.State.Probes)
+	return w.Scope.Upgrade == nil && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Empty() &&
+		!w.Scope.Partial(w.Cluster) && !w.Cluster.Capacity.Reserves() && !versions.Mixed(w.Cluster, w.State.Probes) &&
+		versions.IsPatch(w.Cluster.Kubernetes, w.client.cluster.Kubernetes) && versions.IsPatch(w.Cluster.Etcd.Version, w.client.cluster.Etcd.Version)
 }
 
 // inputs returns the inputs of package desired.
@@ -141,7 +142,7 @@ func (w *rendering) inputs(away map[string]error) desired.Inputs {
 	}
 	if away != nil { // after the probes
 		in.Machine = func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory }
-		in.Installed, in.Upgrade = w.installed, w.Scope.Upgrades
+		in.Installed, in.Upgrade, in.Declared = w.installed, w.Scope.Upgrade != nil, w.client.cluster
 		in.Interrupted = func(name string) bool { return versions.Interrupted(w.Cluster, w.State.Probes[name]) }
 	}
 	return in
@@ -162,8 +163,7 @@ func (w *rendering) artifacts(ctx context.Context) (artifact.Lock, []byte, error
 	if err != nil {
 		return lock, nil, err
 	}
-	err = lock.Check(artifact.All(w.Cluster))
-	if err != nil && !w.Scope.Upgrades {
+	if err = lock.Check(artifact.All(w.Cluster)); err != nil {
 		err = lock.Check(w.installs())
 	}
 	if err != nil {
@@ -192,7 +192,7 @@ func (w *rendering) installs() []artifact.Release {
 		}
 		return !slices.ContainsFunc(hosts, func(h inventory.Host) bool {
 			has, digest := w.installed(h.Name, r.Component)
-			return w.Unreachable[h.Name] == nil && (has == "" || digest == "") // otherwise nothing is installed there
+			return w.Unreachable[h.Name] == nil && (has == "" || digest == "" || w.Scope.Upgrade != nil && has != r.Version) // otherwise nothing is installed there
 		})
 	})
 }

@@ -174,6 +174,9 @@ func respond(w http.ResponseWriter, code int, answer any) {
 
 // answer carries out a request, and returns the HTTP status and the response body.
 func (a *api) answer(r *http.Request, body []byte) (int, any) {
+	if strings.HasPrefix(r.URL.Path, "/apis/apiregistration.k8s.io/v1/apiservices/") { // only asked of custom resources, which have no labels there
+		return http.StatusOK, object{"kind": "APIService", "apiVersion": "apiregistration.k8s.io/v1"}
+	}
 	path := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
 	if path[0] == "readyz" {
 		return http.StatusOK, "ok"
@@ -244,8 +247,11 @@ func (a *api) answer(r *http.Request, body []byte) (int, any) {
 	if k.namespaced {
 		meta["namespace"] = namespace
 	}
-	if strings.HasPrefix(r.Header.Get("Content-Type"), "application/apply-patch") {
-		meta["managedFields"] = managed(r.URL.Query().Get("fieldManager"), metadata(given)["labels"])
+	manager, applied := r.URL.Query().Get("fieldManager"), strings.HasPrefix(r.Header.Get("Content-Type"), "application/apply-patch")
+	if spec, _ := given["spec"].(object); k == nodes && slices.Contains(slices.Collect(maps.Keys(spec)), "unschedulable") {
+		meta["managedFields"] = cordonOwners(meta["managedFields"], manager, applied, spec["unschedulable"] == true)
+	} else if applied {
+		meta["managedFields"] = managed(manager, metadata(given)["labels"])
 	}
 	next["metadata"] = meta
 	if r.URL.Query().Get("dryRun") == "" {

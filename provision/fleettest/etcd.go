@@ -19,9 +19,10 @@ import (
 // etcds simulates the membership of an etcd cluster, and its size. It stores no data, so a learner has caught up
 // as soon as it runs.
 type etcds struct {
-	fleet *Fleet
-	lead  atomic.Uint64 // set by MoveLeader; by default the first running voter leads
-	space etcdSpace
+	fleet  *Fleet
+	lead   atomic.Uint64 // set by MoveLeader; by default the first running voter leads
+	space  etcdSpace
+	format etcdFormat
 
 	mu      sync.Mutex
 	members []etcdMember
@@ -75,7 +76,10 @@ func (h *Host) holdsEtcd() (holds bool) {
 // begin simulates the start of etcd on a host. The caller holds that host's lock, so begin must not access
 // other hosts.
 func (e *etcds) begin(h *Host, s *hosttest.State) error {
-	err := e.start(h, s)
+	err := e.format.start(h.Name, s.Files["/opt/drover/etcd/current"].Target)
+	if err == nil {
+		err = e.start(h, s)
+	}
 	h.etcdRuns.Store(err == nil)
 	return err
 }

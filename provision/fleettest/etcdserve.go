@@ -85,7 +85,8 @@ func (e *etcd) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, e
 	if !ok {
 		leader = 0
 	}
-	return e.space.describe(&pb.StatusResponse{Header: e.header(), Version: "3.6.16", Leader: leader, RaftTerm: 2, RaftIndex: 9, RaftAppliedIndex: 9, IsLearner: e.learner()}), nil
+	s := &pb.StatusResponse{Header: e.header(), Leader: leader, RaftTerm: 2, RaftIndex: 9, RaftAppliedIndex: 9, IsLearner: e.learner()}
+	return e.space.describe(e.format.describe(e.host.Name, s)), nil
 }
 
 // Range simulates a linearizable read: it needs a quorum, and returns no keys but a Secret.

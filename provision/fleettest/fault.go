@@ -17,6 +17,7 @@ type Saved struct {
 	objects map[kind]map[string]object
 	last    int // the API's most recent resourceVersion
 	members []etcdMember
+	format  formatState
 }
 
 // savedHost is a host's part of Saved: its files and units, and the flags of the same names in Host.
@@ -32,7 +33,7 @@ func (ms *machines) Save() Saved {
 	for _, h := range ms.Machines() {
 		s.hosts = append(s.hosts, savedHost{h.Machine.State(), h.joined.Load(), h.serves.Load(), h.dead.Load(), h.etcdRuns.Load(), h.wiped.Load()})
 	}
-	s.members = ms.etcds.list()
+	s.members, s.format = ms.etcds.list(), ms.etcds.format.save()
 	ms.api.mu.Lock()
 	defer ms.api.mu.Unlock()
 	s.objects, s.last = cloned(ms.api.objects), ms.api.last
@@ -52,6 +53,7 @@ func (ms *machines) Restore(s Saved) {
 		h.dead.Store(s.hosts[i].dead)
 		h.wiped.Store(s.hosts[i].wiped)
 	}
+	ms.etcds.format.restore(s.format)
 	ms.etcds.mu.Lock()
 	ms.etcds.members, ms.etcds.changes = slices.Clone(s.members), nil
 	ms.etcds.due = 0

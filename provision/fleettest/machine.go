@@ -125,6 +125,8 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle("drover-relink", relink)
 	m.Handle("drover-certificate", firstCertificate)
 	m.Handle("drover-etcd-snapshot", h.snapshot)
+	m.Handle("drover-etcd-snapshot-keep", keepSnapshot)
+	m.HandleScript("# drover trial", trial)
 	m.Handle("drover-retire", h.retire)
 	m.Handle("drover-life", life)
 	m.Handle("drover-policy", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })

@@ -2,6 +2,7 @@ package fleettest
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/droverctl/drover/provision/host"
@@ -56,4 +57,51 @@ func (h *Host) broken(s *hosttest.State, unit string) bool {
 	program := strings.TrimSuffix(unit, ".service")
 	version := s.Files[path.Join("/opt/drover", program, "current")].Target
 	return version != "" && h.fleet.BrokenRelease == program+" "+version
+}
+
+// GoneGate is the one setting that a simulated program refuses in a trial: a feature gate that Kubernetes 1.37 has dropped.
+const GoneGate = "SidecarContainers"
+
+// trial simulates the script that starts programs to see which settings they take. Like real ones, they refuse the
+// settings that drover makes up.
+func trial(_ *hosttest.State, c hosttest.Call) host.Result {
+	var out strings.Builder
+	for line := range strings.Lines(string(c.Stdin)) {
+		if !strings.HasPrefix(line, "ask ") {
+			continue
+		}
+		out.WriteString("@@drover-trial@@ matches\n")
+		switch {
+		case strings.Contains(line, ".json"):
+			out.WriteString(`unknown field \"droverNoSuchField` + "\n")
+		case strings.Contains(line, "drover-no-such"), strings.Contains(line, "DroverNoSuch"), strings.Contains(line, "apps/v0"),
+			strings.Contains(line, GoneGate) && strings.Contains(line, "/1.37."):
+			out.WriteString("unknown\n")
+		}
+	}
+	return host.Result{Stdout: []byte(out.String() + "@@drover-trial@@ end\n")}
+}
+
+// keepSnapshot simulates the script that makes the snapshot c.Argv[1] the only one in the directory c.Argv[2].
+func keepSnapshot(s *hosttest.State, c hosttest.Call) host.Result {
+	for _, old := range s.Below(c.Argv[2]) {
+		delete(s.Files, old)
+	}
+	if err := s.Put(path.Join(c.Argv[2], path.Base(c.Argv[1])), s.Files[c.Argv[1]].Content, 0o600, "root:root"); err != nil {
+		return host.Result{Exit: 1, Stderr: []byte(err.Error())}
+	}
+	return host.Result{}
+}
+
+// cordonOwners returns the managedFields of a Node after a request has set spec.unschedulable. A manager that applies
+// it becomes one of its owners, and all lose it with the cordon.
+func cordonOwners(fields any, manager string, applied, cordoned bool) []any {
+	all, _ := fields.([]any)
+	all = slices.DeleteFunc(slices.Clone(all), func(entry any) bool {
+		return !cordoned && entry.(object)["fieldsV1"].(object)["f:spec"] != nil
+	})
+	if applied {
+		all = append(all, object{"manager": manager, "operation": "Apply", "fieldsType": "FieldsV1", "fieldsV1": object{"f:spec": object{"f:unschedulable": object{}}}})
+	}
+	return all
 }

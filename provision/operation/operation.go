@@ -58,6 +58,10 @@ type Proposal struct {
 	Problems diag.Problems
 	// Warnings are what the operator should know.
 	Warnings []string
+	// Notes explain the plan before it is approved.
+	Notes []string
+	// Continues means that the command is not done with this proposal: it plans again afterwards.
+	Continues bool
 	// Unreachable holds the error of each host that is skipped. If it is nil, Input.Unreachable applies.
 	Unreachable map[string]error
 	// Leaving are the machines that leave the cluster.

@@ -91,7 +91,7 @@ func TestUpgrade(t *testing.T) {
 		other, its, _ := strings.Cut(b, " ")
 		return strings.Compare(unit+host, its+other)
 	})
-	for _, h := range f.Hosts {
+	for _, h := range slices.Concat(f.Hosts[3:], f.Hosts[:3]) { // workers first
 		want = append(want, h.Name+" containerd", h.Name+" kubelet", h.Name+" kube-proxy")
 	}
 	if d := cmp.Diff(want, got); d != "" {
@@ -112,14 +112,14 @@ func TestUpgradeToABrokenRelease(t *testing.T) {
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 2})
 	newer(t, f)
 	f.BrokenRelease = "kubelet 1.37.3"
-	nodes := []*fleettest.Host{f.Host("kube-node-1"), f.Host("kube-node-2")}
-	was := []map[string]string{links(nodes[0]), links(nodes[1])}
+	nodes := []*fleettest.Host{f.Host("kube-node-2")}
+	was := []map[string]string{links(nodes[0])}
 	order := restarts(f)
 	says(t, said(t, f, 1, "upgrade", "--auto-approve"), "it runs kubelet 1.37.2 again, as before")
-	if got := order(); got[len(got)-1] != "kube-master-1 kubelet" {
+	if got := order(); got[len(got)-1] != "kube-node-1 kubelet" {
 		t.Errorf("after it others were begun: %q", got)
 	}
-	if has := links(f.Host("kube-master-1")); has["kubelet/current"] != "1.37.2" || has["kube-proxy/current"] != "1.37.2" {
+	if has := links(f.Host("kube-node-1")); has["kubelet/current"] != "1.37.2" || has["kube-proxy/current"] != "1.37.2" {
 		t.Errorf("the first host has %v", has)
 	}
 	for i, h := range nodes {
@@ -129,7 +129,7 @@ func TestUpgradeToABrokenRelease(t *testing.T) {
 	}
 	// Halfway, each host stays on what it has.
 	said(t, f, 0, "apply", "--auto-approve")
-	if out := told(t, f, 0, "check"); !strings.HasPrefix(out, "an upgrade waits: kubernetes 1.37.2 -> 1.37.3, ") || strings.Count(out, "\n") != 1 {
+	if out := told(t, f, 0, "check"); !strings.HasPrefix(out, "an upgrade is paused: kubernetes 1.37.2 -> 1.37.3, ") || strings.Count(out, "\n") != 1 {
 		t.Errorf("halfway, check says:\n%s", out)
 	}
 	kubernetes(t, f, "1.37.4")
@@ -202,8 +202,8 @@ func TestApplyAfterAKilledUpgrade(t *testing.T) {
 	f.BrokenRelease = "kubelet 1.37.3"
 	c := f.Command(drover, "upgrade", "--auto-approve")
 	running := make(chan *os.Process, 1)
-	master := f.Host("kube-master-1")
-	master.Machine.Precede("drover() {", func(_ *hosttest.State, call hosttest.Call) {
+	canary := f.Host("kube-node-1")
+	canary.Machine.Precede("drover() {", func(_ *hosttest.State, call hosttest.Call) {
 		if strings.Contains(string(call.Stdin), "--no-reload kubelet.service\n") && len(running) > 0 {
 			_ = (<-running).Kill()
 		}
@@ -213,12 +213,12 @@ func TestApplyAfterAKilledUpgrade(t *testing.T) {
 	}
 	running <- c.Process
 	_ = c.Wait() // it was killed
-	if has := links(master); has["kubelet/current"] != "1.37.3" || has["runc/previous"] != "" {
+	if has := links(canary); has["kubelet/current"] != "1.37.3" || has["runc/previous"] != "" {
 		t.Fatalf("it was killed when the host had %v", has)
 	}
 	says(t, said(t, f, 1, "apply", "--auto-approve"), "it runs kubelet 1.37.2 again, as before")
 	said(t, f, 0, "apply", "--auto-approve")
-	if out := told(t, f, 0, "check"); !strings.HasPrefix(out, "an upgrade waits: ") {
+	if out := told(t, f, 0, "check"); !strings.HasPrefix(out, "an upgrade is paused: ") {
 		t.Errorf("check says:\n%s", out)
 	}
 }
@@ -253,7 +253,7 @@ func TestUpgradeWithoutAHost(t *testing.T) {
 	f.PowerOff("kube-node-1")
 	says(t, said(t, f, 69, "upgrade", "--auto-approve"), "kube-node-1 is left out")
 	f.PowerOn("kube-node-1")
-	says(t, said(t, f, 0, "plan"), "an upgrade waits: ")
+	says(t, said(t, f, 0, "plan"), "an upgrade is paused: ")
 	said(t, f, 0, "upgrade", "--auto-approve")
 	inSync(t, f)
 }

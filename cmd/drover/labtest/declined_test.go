@@ -58,10 +58,6 @@ func TestRefusals(t *testing.T) {
 			change: func(s *shape) { s.BlockSize = 27 },
 			says:   "block_size cannot be changed: the cluster has 26, as kube-master-1 says, and the inventory has 27",
 		},
-		"another minor version": {
-			change: func(s *shape) { s.Kubernetes = "1.36.9" },
-			says:   "kubernetes cannot be changed: the cluster has 1.37.2, as kube-master-1 says, and the inventory has 1.36.9",
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := whole

@@ -41,6 +41,8 @@ type shape struct {
 	KubeletConfig, KubeletOfFirstNode string
 	APIServerArgs                     map[string]string
 	EtcdArgs                          map[string]string
+	// KubeletArgs, ProxyArgs, ManagerArgs and ArgsOfFirstNode are the entries of further extra_args.
+	KubeletArgs, ProxyArgs, ManagerArgs, ArgsOfFirstNode string
 	// Manual is how long a router that is managed by hand is waited for, by its
 	// name; drover configures the others.
 	Manual map[string]string
@@ -74,7 +76,7 @@ type shape struct {
 	// These are the cluster's for good; drover's defaults, or podCIDR and
 	// serviceCIDR, when empty.
 	Kubernetes, PodCIDR, ServiceCIDR string
-	Etcd                             string // its version; drover's default when empty
+	Etcd, Containerd                 string // their versions; drover's defaults when empty
 	BlockSize                        int
 	// Snapshots are the attributes of the etcd block that are about snapshots.
 	Snapshots           string
@@ -188,8 +190,9 @@ artifacts {
   address        = "{{call $.address .}}"
   failure_domain = "{{.}}"
   {{if call $.debian13 .}}labels = { "lab/debian" = "13" }{{end}}
-  {{if eq . "kube-node-1"}}{{with $.shape.KubeletOfFirstNode}}kubelet {
-    config = { {{.}} }
+  {{if eq . "kube-node-1"}}{{if or $.shape.KubeletOfFirstNode $.shape.ArgsOfFirstNode}}kubelet {
+    {{with $.shape.KubeletOfFirstNode}}config = { {{.}} }{{end}}{{with $.shape.ArgsOfFirstNode}}
+    extra_args = { {{.}} }{{end}}
   }{{end}}{{end}}
 }
 {{end}}{{range $i, $name := .routers}}bigip "{{.}}" {
@@ -206,15 +209,21 @@ artifacts {
   {{index $.shape.Services $name}}
 }
 {{end}}apiserver {
-  extra_args = { {{range $k, $v := .shape.APIServerArgs}}"{{$k}}" = "{{$v}}" {{end}} }
+  extra_args = { {{range $k, $v := .shape.APIServerArgs}}"{{$k}}" = "{{$v}}"
+  {{end}} }
 }
+{{with .shape.ManagerArgs}}controller_manager {
+  extra_args = { {{.}} }
+}
+{{end -}}
 etcd {
   {{with .shape.Etcd}}version = "{{.}}"{{end}}
   {{.shape.Snapshots}}
   extra_args = { {{range $k, $v := .shape.EtcdArgs}}"{{$k}}" = "{{$v}}" {{end}} }
 }
 kubelet {
-  {{if .shape.MaxPods}}max_pods = {{.shape.MaxPods}}{{end}}
+  {{if .shape.MaxPods}}max_pods = {{.shape.MaxPods}}{{end}}{{with .shape.KubeletArgs}}
+  extra_args = { {{.}} }{{end}}
   config = {
     failCgroupV1 = false
     {{.shape.KubeletConfig}}
@@ -229,10 +238,12 @@ kubelet {
 }
 containerd {
   systemd_cgroup         = false
-  restrict_oom_score_adj = true
+  restrict_oom_score_adj = true{{with .shape.Containerd}}
+  version = "{{.}}"{{end}}
 }
 kube_proxy {
-  config = { conntrack = { maxPerCore = 0 } }
+  config = { conntrack = { maxPerCore = 0 } }{{with .shape.ProxyArgs}}
+  extra_args = { {{.}} }{{end}}
 }
 `))
 

@@ -29,12 +29,21 @@ const loadEvery = 40 * time.Millisecond
 // answered, or a write not confirmed.
 func (c *cluster) load(t *testing.T) (end func(*testing.T)) {
 	t.Helper()
-	endClients := c.clients(t)
+	endClients, endWrites := c.clients(t), c.writes(t)
+	return func(t *testing.T) {
+		t.Helper()
+		endClients(t)
+		endWrites(t)
+	}
+}
+
+// writes is the client of the API in load.
+func (c *cluster) writes(t *testing.T) (end func(*testing.T)) {
+	t.Helper()
 	name := "usual" + fmt.Sprint(time.Now().Unix())
 	w := c.write(t, stayer, name)
 	return func(t *testing.T) {
 		t.Helper()
-		endClients(t)
 		done, retried, failed := w.stop()
 		t.Logf("%d writes, each read again, %d of them again after a refused connection or a lost lead", done, retried)
 		for _, f := range failed {

@@ -214,7 +214,7 @@ func (c *cluster) harmlessPuppet(t *testing.T) (end func()) {
 		out, code := c.droverWithin(t.Context(), "apply", "--non-interactive")
 		t.Logf("%s Puppet's apply: exit %d: %s", at, code, lastLine(out))
 		if code != 0 && code != exitBusy {
-			t.Errorf("apply beside the rotation:\n%s", out)
+			t.Errorf("apply beside the command:\n%s", out)
 		}
 	})
 }

@@ -26,16 +26,22 @@ func TestUpgradeToNextPatchRelease(t *testing.T) {
 		t.Skip("it compiles a second Kubernetes: make soak PART=upgrade")
 	}
 	suite.Need(t)
-	sets := []string{"next-etcd", "next-kubernetes"}
+	compiled := compiledSets(t, "next-etcd", "next-kubernetes")
+	c := begin(t, threeLab, shape{Masters: 3, Nodes: 2, Routers: 2})
+	c.bootstrap(t)
+	c.works(t)
+	c.upgrades(t, compiled)
+}
+
+// compiledSets builds optional sets of components, and returns their files by their paths on a mirror.
+func compiledSets(t testing.TB, sets ...string) map[string]string {
+	t.Helper()
 	threeLab.Must(t, append([]string{"components", "build"}, sets...)...)
 	compiled := map[string]string{}
 	for _, a := range threeLab.Components(t, sets...).Artifacts() {
 		compiled["/"+a.Path] = a.File
 	}
-	c := begin(t, threeLab, shape{Masters: 3, Nodes: 2, Routers: 2})
-	c.bootstrap(t)
-	c.works(t)
-	c.upgrades(t, compiled)
+	return compiled
 }
 
 // newer maps the versions that the lab serves to those after the upgrade.
@@ -54,7 +60,7 @@ type releases struct {
 }
 
 // serveNewer makes a mirror of newer releases that the lab's machines can reach, and has the inventory use it.
-func (c *cluster) serveNewer(t *testing.T, s *shape, compiled map[string]string) *releases {
+func (c *cluster) serveNewer(t testing.TB, s *shape, compiled map[string]string) *releases {
 	t.Helper()
 	r := &releases{net: c.Net, compiled: compiled, files: map[string][]byte{}}
 	mirror := httptest.NewUnstartedServer(r)
@@ -90,12 +96,11 @@ func (r *releases) file(name string) ([]byte, error) {
 		return content, nil
 	}
 	older := strings.NewReplacer("1.37.3", "1.37.2", "3.6.17", "3.6.16").Replace(name)
-	if older != name && r.compiled != nil {
-		file, ok := r.compiled[name]
-		if !ok {
-			return nil, errors.New("not in the compiled sets")
-		}
+	if file, ok := r.compiled[name]; ok {
 		return os.ReadFile(file)
+	}
+	if older != name && r.compiled != nil {
+		return nil, errors.New("not in the compiled sets")
 	}
 	resp, err := http.Get("http://" + r.net + ".252" + older)
 	if err != nil {
@@ -220,7 +225,7 @@ func (c *cluster) upgrades(t *testing.T, compiled map[string]string) {
 }
 
 // lock writes the digests of the inventory's releases.
-func (c *cluster) lock(t *testing.T, flags ...string) {
+func (c *cluster) lock(t testing.TB, flags ...string) {
 	t.Helper()
 	if r := c.drover(t, append([]string{"artifacts", "lock"}, flags...)...); r.Code != 0 {
 		t.Fatal(fmt.Sprint(r))

@@ -227,6 +227,7 @@ their images are loaded manually.`,
 	c.Flags().BoolVar(&o.Replace, "replace", false, "replace digests of releases that have changed")
 	c.Flags().BoolVar(&o.ReplaceImages, "replace-images", false, "replace digests of images that have changed")
 	c.Flags().BoolVar(&o.NoImages, "no-images", false, "leave images to their tags, and forget their digests")
+	c.Flags().Var((*viaFlag)(&o.Via), "via", "also lock these `releases` of Kubernetes, for an upgrade that passes them")
 	c.MarkFlagsMutuallyExclusive("replace-images", "no-images")
 	return c
 }

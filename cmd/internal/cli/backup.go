@@ -78,6 +78,7 @@ quorum; it may be full. A decrypted backup gives full control of the cluster.`,
 	c.Flags().StringVar(&request.To, "out", ".", "`path` of the file, or of a directory for CLUSTER-TIME.tar.age")
 	c.Flags().StringArrayVar(&recipients, "recipient", nil, "also encrypt it for this public `key` of age or SSH (repeatable)")
 	c.Flags().StringArrayVar(&recipientFiles, "recipients-file", nil, "also encrypt it for the public keys in this `file`, one a line (repeatable)")
+	c.Flags().BoolVar(&request.BeforeUpgrade, "before-upgrade", false, "use the snapshot from before the last upgrade; etcd may be down")
 	outputFlag(c, &format)
 	lock.add(c)
 	c.AddCommand(backupVerifyCommand(a), backupPackCommand())

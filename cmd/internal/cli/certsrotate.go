@@ -1,15 +1,15 @@
 package cli
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/rotate"
 )
 
@@ -75,49 +75,18 @@ It refuses while a master is unreachable. See "drover help rotation".`,
 	return c
 }
 
-// betweenStages is how long a rotation waits for another run that took the lock between two stages. That run may
-// restart all services for the stage.
-const betweenStages = 30 * time.Minute
-
 // rotateInStages plans and applies one stage after the other, until the rotation ends, waits or fails.
 func rotateInStages(a *app, c *cobra.Command, cluster *inventory.Cluster, o rotate.Operation, run runFlags) error {
-	var changed error
-	for {
+	stage := func() operation.Operation {
 		o.Time = time.Now()
-		r, err := planOperation(c.Context(), a, cluster, o, run)
-		if err != nil {
-			return err
-		}
-		if run.readOnly {
-			err = r.previewRotation(c)
-		} else {
-			err = r.apply(c.Context())
-		}
-		r.close()
-		// With --detailed-exitcode, a successful stage returns exitChanges.
-		if code := (codeError{}); errors.As(err, &code) && code.code == exitChanges {
-			changed, err = err, nil
-		}
-		switch advances, ends := rotate.Advances(r.plan.Plan); {
-		case err != nil:
-			return err
-		case run.readOnly || !advances:
-			return changed
-		case ends:
+		return o
+	}
+	return a.operateInStages(c, cluster, stage, run, func(p *provision.Plan) bool {
+		advances, ends := rotate.Advances(p.Plan)
+		if advances && ends {
 			a.view.Note("the rotation of " + o.Kind.Noun() + " has ended. Backups from before it have the old key: take a new one")
-			return changed
 		}
-		o.Continues, run.yes, run.lock.wait = true, true, max(run.lock.wait, betweenStages)
-	}
-}
-
-// previewRotation prints the plan and what would stop it. Like `drover plan`, it returns exitChanges if there are changes.
-func (r *runner) previewRotation(c *cobra.Command) error {
-	if err := r.previewChecks(c.Context(), "certs rotate"); err != nil {
-		return err
-	}
-	if err := r.app.view.Plan(r.plan.Plan, view.Text); err != nil {
-		return err
-	}
-	return planExitCode(r.plan, true)
+		o.Continues = true
+		return advances && !ends
+	})
 }

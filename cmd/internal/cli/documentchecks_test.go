@@ -20,7 +20,7 @@ func noChecks() []string {
 		"drover-lab", "kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler", // programs
 		"bash-completion", "conntrack-tools", "procps-ng", // packages
 		"kubelet-client", "kubelet-server", // certificates
-		"certificate-allowlist", "maximum-prefix", "node-ttl", "warning-only", // settings of others
+		"certificate-allowlist", "maximum-prefix", "node-ttl", "runtime-config", "warning-only", // settings of others
 	}
 }
 

@@ -324,7 +324,7 @@ func (f *pruneFlags) operation(a *app, cmd *cobra.Command, c *inventory.Cluster)
 		// Only plan has --replace. InWaves accepts nodes that would have to be replaced in several groups.
 		return replacement(a, cmd, c, remove.Replace{Options: f.options(f.replaced), InWaves: true})
 	case f.upgrade:
-		return upgrade.Operation{}, nil
+		return upgrade.Operation{Drain: f.drainFlags.options()}, nil
 	}
 	return apply.Operation{}, nil
 }

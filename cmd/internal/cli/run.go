@@ -259,7 +259,7 @@ func (r *runner) planAgain() error {
 	return nil
 }
 
-// warn prints the unreachable hosts and warnings of p that the previous plan did not have.
+// warn prints the unreachable hosts, warnings and notes of p that the previous plan did not have.
 func (r *runner) warn(p, previous *provision.Plan) {
 	unreachable := maps.Clone(p.Unreachable)
 	maps.DeleteFunc(unreachable, func(name string, _ error) bool { return previous.Unreachable[name] != nil })
@@ -267,6 +267,11 @@ func (r *runner) warn(p, previous *provision.Plan) {
 	for _, w := range p.Warnings {
 		if !slices.Contains(previous.Warnings, w) {
 			r.app.view.Warn("%s", w)
+		}
+	}
+	for _, note := range p.Notes {
+		if !slices.Contains(previous.Notes, note) {
+			r.app.view.Note(note)
 		}
 	}
 }

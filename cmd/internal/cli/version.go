@@ -16,7 +16,7 @@ func versionCommand(a *app) *cobra.Command {
 	var format view.Format
 	c := &cobra.Command{
 		Use:   "version",
-		Short: "Print drover's version, and the versions that a new cluster gets",
+		Short: "Print drover's version, and the default and supported versions",
 		Args:  args(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
 			return a.view.Version(ownBuild(), format)
@@ -48,6 +48,7 @@ func builtFrom(info *debug.BuildInfo) view.Version {
 	v := view.Version{
 		Version: unknown, Commit: unknown, Date: unknown,
 		Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Components: inventory.DefaultVersions(),
+		Supported: inventory.SupportedVersions(),
 	}
 	if info == nil {
 		return v

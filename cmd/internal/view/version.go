@@ -9,13 +9,14 @@ import (
 
 // Version is the build information of a drover binary. Values that were not recorded are "unknown".
 type Version struct {
-	SchemaVersion int                `json:"schema_version"`
-	Version       string             `json:"version"`
-	Commit        string             `json:"commit"` // full hash
-	Date          string             `json:"date"`   // commit date, in RFC 3339
-	Go            string             `json:"go"`
-	Platform      string             `json:"platform"`   // GOOS/GOARCH
-	Components    inventory.Versions `json:"components"` // default versions for a new cluster
+	SchemaVersion int                 `json:"schema_version"`
+	Version       string              `json:"version"`
+	Commit        string              `json:"commit"` // full hash
+	Date          string              `json:"date"`   // commit date, in RFC 3339
+	Go            string              `json:"go"`
+	Platform      string              `json:"platform"`   // GOOS/GOARCH
+	Components    inventory.Versions  `json:"components"` // default versions for a new cluster
+	Supported     inventory.Supported `json:"supported"`
 }
 
 // Line returns the version as one line, which scripts parse.
@@ -36,5 +37,8 @@ func (v View) Version(of Version, format Format) error {
 		"  kubernetes\t" + c.Kubernetes, "  etcd\t" + c.Etcd, "  containerd\t" + c.Containerd, "  runc\t" + c.Runc,
 		"  cni\t" + c.CNI, "  pause\t" + c.Pause, "  coredns\t" + c.CoreDNS, "  calico\t" + c.Calico,
 	})
+	b.WriteString("\nSupported minor versions (`drover help reference-versions` has the proven upgrades):\n")
+	s, list := of.Supported, func(minors []string) string { return strings.Join(minors, ", ") }
+	table(&b, []string{"  kubernetes\t" + list(s.Kubernetes), "  etcd\t" + list(s.Etcd), "  containerd\t" + list(s.Containerd), "  calico\t" + list(s.Calico)})
 	return v.Line(strings.TrimSuffix(b.String(), "\n"))
 }

@@ -1,10 +1,11 @@
 // Package upstream has the flags and configuration settings of the upstream programs that drover
-// runs, for one version of each.
+// runs, for one version of each supported minor version.
 package upstream
 
 import (
 	"embed"
 	"encoding/json"
+	"io/fs"
 	"maps"
 	"reflect"
 	"slices"
@@ -16,11 +17,41 @@ import (
 	strict "sigs.k8s.io/json"
 )
 
-// flags has a file for each program: its version and all its flags, also hidden ones. The tests
-// compare the files with the programs; `go test -update` writes them.
+// names has a file LIST-MINOR for each list and supported minor version: the version that it was taken from, and then
+// the names. A program's list has all its flags, also hidden ones. The tests compare the files with the programs;
+// `go test -update` writes them.
 //
-//go:embed flags
-var flags embed.FS
+//go:embed names
+var names embed.FS
+
+// The lists other than those of flags.
+const (
+	Gates     = "gates"      // the feature gates of Kubernetes
+	Plugins   = "plugins"    // the admission plugins
+	APIs      = "apis"       // the API versions, as GROUP/VERSION
+	EtcdGates = "gates-etcd" // the feature gates of etcd
+)
+
+// Minors returns the minor versions for which there is a list, the oldest first.
+func Minors(list string) (minors []string) {
+	files, _ := fs.Glob(names, "names/"+list+"-[0-9]*") // the pattern is valid
+	for _, file := range files {
+		minors = append(minors, strings.TrimPrefix(file, "names/"+list+"-"))
+	}
+	slices.SortFunc(minors, func(a, b string) int { return semver.Compare("v"+a, "v"+b) })
+	return minors
+}
+
+// Names returns a list for the minor version of version, and the version that it was taken from. Both are empty if there
+// is none.
+func Names(list, version string) (all []string, from string) {
+	text, err := names.ReadFile("names/" + list + "-" + strings.TrimPrefix(semver.MajorMinor("v"+version), "v"))
+	if err != nil {
+		return nil, ""
+	}
+	lines := strings.Fields(string(text))
+	return lines[1:], lines[0]
+}
 
 // Program is an upstream program, such as the kubelet.
 type Program struct {
@@ -45,14 +76,17 @@ var policies = map[string][]string{
 	},
 }
 
-// Find returns the program with this name.
-func Find(name string) Program {
-	text, err := flags.ReadFile("flags/" + name)
-	if err != nil {
-		panic("upstream: " + err.Error()) // the names are constants
+// Find returns the program with this name, in the supported minor version that is nearest to version.
+func Find(name, version string) Program {
+	minors := Minors(name) // not empty: the names are constants
+	nearest := minors[0]
+	for _, minor := range minors {
+		if semver.Compare("v"+minor, "v"+version) <= 0 {
+			nearest = minor
+		}
 	}
-	lines := strings.Fields(string(text))
-	p := Program{Name: name, Version: lines[0], Flags: lines[1:]}
+	p := Program{Name: name}
+	p.Flags, p.Version = Names(name, nearest)
 	switch name {
 	case "kubelet":
 		p.configuration = reflect.TypeFor[kubelet.KubeletConfiguration]()
@@ -61,6 +95,14 @@ func Find(name string) Program {
 		p.configuration = reflect.TypeFor[kubeproxy.KubeProxyConfiguration]()
 	}
 	return p
+}
+
+// Retired reports whether an earlier minor version has a flag that p lacks.
+func (p Program) Retired(flag string) bool {
+	return !slices.Contains(p.Flags, flag) && slices.ContainsFunc(Minors(p.Name), func(minor string) bool {
+		flags, from := Names(p.Name, minor)
+		return semver.Compare("v"+from, "v"+p.Version) < 0 && slices.Contains(flags, flag)
+	})
 }
 
 // Covers reports whether the flags and settings apply to a version: one of the same minor release that is not newer

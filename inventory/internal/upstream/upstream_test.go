@@ -3,8 +3,17 @@ package upstream
 import (
 	"bytes"
 	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"flag"
+	"io"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,21 +31,28 @@ var update = flag.Bool("update", false, "write the flags that the programs have"
 // These tests compare the data of this package with the programs that the lab has built. They are
 // skipped without them.
 
-func binary(t *testing.T, name string) string {
+// built returns the directories with a program: that of the default version first, then those of other minor versions
+// that the lab has built.
+func built(t *testing.T, name string) (dirs []string) {
 	t.Helper()
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		t.Skip(err)
 	}
-	for _, place := range []string{"etcd-*/bin", "kubernetes-*/files/dl.k8s.io/release/v*/bin/linux/*"} {
-		found, _ := filepath.Glob(filepath.Join(cache, "drover-lab/components", place, name))
-		if len(found) > 0 {
-			return found[len(found)-1]
+	for _, prefix := range []string{"", "minor-"} {
+		for _, place := range []string{"etcd-*/bin", "kubernetes-*/files/dl.k8s.io/release/v*/bin/linux/*"} {
+			if found, _ := filepath.Glob(filepath.Join(cache, "drover-lab/components", prefix+place, name)); len(found) > 0 {
+				dirs = append(dirs, filepath.Dir(found[len(found)-1]))
+			}
+		}
+		if len(dirs) == 0 {
+			t.Skipf("the lab has built no %s", name)
 		}
 	}
-	t.Skipf("the lab has built no %s", name)
-	return ""
+	return dirs
 }
+
+func binary(t *testing.T, name string) string { return filepath.Join(built(t, name)[0], name) }
 
 // run returns the output of a program, which must end by itself.
 func run(t *testing.T, argv ...string) string {
@@ -70,31 +86,107 @@ var (
 )
 
 func TestFlags(t *testing.T) {
-	dir := t.TempDir()
-	for name, argv := range ends(dir) {
+	for name, argv := range ends(t.TempDir()) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			bin := binary(t, name)
-			compare(t, name, bin, names(printed, run(t, append([]string{bin, "--v=1"}, argv...)...)))
+			for _, dir := range built(t, name) {
+				bin := filepath.Join(dir, name)
+				compare(t, name, bin, 40, matches(printed, run(t, append([]string{bin, "--v=1"}, argv...)...)))
+			}
 		})
 	}
 	// etcd lists its flags only in --help, and some nowhere. Those were read from its source
-	// (etcdmain/config.go). They stay as long as etcd accepts them.
+	// (etcdmain/config.go). All stay as long as etcd accepts them.
 	t.Run("etcd", func(t *testing.T) {
 		t.Parallel()
-		bin := binary(t, "etcd")
-		all := names(helped, run(t, bin, "--help"))
-		etcd := Find("etcd")
-		for _, f := range append(etcd.Flags, "no-such-flag") {
-			if !slices.Contains(all, f) && !strings.Contains(run(t, bin, "--"+f+"=1", "--version"), "not defined: -"+f) {
-				all = append(all, f)
-			}
+		for _, dir := range built(t, "etcd") {
+			bin := filepath.Join(dir, "etcd")
+			help := run(t, bin, "--help")
+			all := slices.Concat(matches(helped, help), Find("etcd", "3.6.0").Flags, []string{"no-such-flag"})
+			slices.Sort(all)
+			all = slices.DeleteFunc(slices.Compact(all), func(f string) bool {
+				return strings.Contains(run(t, bin, "--"+f+"=", "--version"), "not defined: -"+f)
+			})
+			compare(t, "etcd", bin, 40, all)
+			compare(t, EtcdGates, bin, 5, matches(regexp.MustCompile(`(\w+)=true\|false`), help))
 		}
-		compare(t, "etcd", bin, all)
 	})
 }
 
-func names(pattern *regexp.Regexp, text string) []string {
+// Only a running API server lists all feature gates and API versions: --help leaves out the gates that are stable.
+func TestListsOfTheAPIServer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts an API server")
+	}
+	t.Parallel()
+	for _, dir := range built(t, "kube-apiserver") {
+		bin := filepath.Join(dir, "kube-apiserver")
+		plugins := regexp.MustCompile(`--enable-admission-plugins .*list of admission plugins: ([^.]*)\.`).FindStringSubmatch(run(t, bin, "--help"))
+		if plugins == nil {
+			t.Fatal("--help lists no admission plugins")
+		}
+		compare(t, Plugins, bin, 20, strings.Split(plugins[1], ", "))
+		get := serve(t, bin)
+		compare(t, Gates, bin, 100, matches(regexp.MustCompile(`kubernetes_feature_enabled\{name="(\w+)"`), get("/metrics")))
+		compare(t, APIs, bin, 20, matches(regexp.MustCompile(`"groupVersion": ?"([^"]+)"`), get("/apis")))
+	}
+}
+
+// serve starts an API server with all its APIs, and an etcd for it. It returns a function that reads a path.
+func serve(t *testing.T, apiServer string) (get func(path string) string) {
+	t.Helper()
+	dir := t.TempDir()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	der, _ := x509.MarshalECPrivateKey(key)
+	free, err := net.Listen("tcp", "127.0.0.1:0")
+	if err = errors.Join(err,
+		os.WriteFile(dir+"/sa.key", pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), 0o600),
+		os.WriteFile(dir+"/tokens", []byte("test,test,1\n"), 0o600),
+	); err != nil {
+		t.Fatal(err)
+	}
+	address := free.Addr().String()
+	free.Close()
+	for _, argv := range [][]string{
+		{binary(t, "etcd"), "--listen-client-urls=unix://etcd:1", "--advertise-client-urls=unix://etcd:1", "--listen-peer-urls=unix://peer:1", "--unsafe-no-fsync"},
+		{
+			apiServer, "--etcd-servers=unix://" + dir + "/etcd:1", "--bind-address=127.0.0.1", "--secure-port=" + strings.TrimPrefix(address, "127.0.0.1:"),
+			"--advertise-address=192.0.2.1", "--cert-dir=.", "--token-auth-file=tokens", "--service-cluster-ip-range=10.0.0.0/24",
+			"--service-account-issuer=test", "--service-account-key-file=sa.key", "--service-account-signing-key-file=sa.key",
+			"--runtime-config=api/all=true", "--feature-gates=AllAlpha=true,AllBeta=true",
+		},
+	} {
+		cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
+		cmd.Dir = dir
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test kills it
+	}
+	client := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}} //nolint:gosec // it was just started
+	get = func(path string) string {
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+address+path, nil)
+		request.Header.Set("Authorization", "Bearer test")
+		answer, err := client.Do(request)
+		if err != nil {
+			return err.Error()
+		}
+		defer answer.Body.Close()
+		body, _ := io.ReadAll(answer.Body)
+		return string(body)
+	}
+	for end := time.Now().Add(3 * time.Minute); get("/readyz") != "ok"; time.Sleep(200 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("%s is not ready: %s", apiServer, get("/readyz"))
+		}
+	}
+	return get
+}
+
+func matches(pattern *regexp.Regexp, text string) []string {
 	var all []string
 	for _, m := range pattern.FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])
@@ -102,16 +194,16 @@ func names(pattern *regexp.Regexp, text string) []string {
 	return all
 }
 
-// compare compares the file of a program with the program's own output.
-func compare(t *testing.T, name, bin string, flags []string) {
+// compare compares the file of a list with the names that a program has told, which are at least so many.
+func compare(t *testing.T, list, bin string, least int, told []string) {
 	t.Helper()
 	version := release.FindStringSubmatch(run(t, bin, "--version"))
-	if version == nil || len(flags) < 50 {
-		t.Fatalf("%s tells no version or only the flags %v", name, flags)
+	if version == nil || len(told) < least {
+		t.Fatalf("%s tells no version, or as %s only %v", bin, list, told)
 	}
-	slices.Sort(flags)
-	got := version[1] + "\n" + strings.Join(slices.Compact(flags), "\n") + "\n"
-	goldentest.Check(t, *update, filepath.Join("flags", name), got)
+	slices.Sort(told)
+	got := version[1] + "\n" + strings.Join(slices.Compact(told), "\n") + "\n"
+	goldentest.Check(t, *update, filepath.Join("names", list+"-"+version[1][:strings.LastIndexByte(version[1], '.')]), got)
 }
 
 func TestCovers(t *testing.T) {
@@ -144,7 +236,7 @@ func TestCheck(t *testing.T) {
 		{program: "kube-proxy", setting: "conntrack", value: map[string]any{"maxPerCore": "0"}, text: `conntrack: {maxPerCore: "0"}`, wrong: "cannot unmarshal string into Go struct field KubeProxyConntrackConfiguration.conntrack.maxPerCore of type int32"},
 	} {
 		t.Run(test.program+" "+test.text, func(t *testing.T) {
-			p := Find(test.program)
+			p := Find(test.program, "1.37.2")
 			unknown, err := p.Check(test.setting, test.value)
 			if (err != nil) != (test.wrong != "") || err != nil && !strings.Contains(err.Error(), test.wrong) {
 				t.Errorf("error %v, want %q", err, test.wrong)
@@ -184,7 +276,7 @@ func reads(t *testing.T, program, line string) string {
 
 // This is the only policy that the kubelet checks before it needs a cluster.
 func TestValues(t *testing.T) {
-	p := Find("kubelet")
+	p := Find("kubelet", "1.37.2")
 	says := reads(t, "kubelet", "failCgroupV1: false\ntopologyManagerPolicy: restrictd")
 	var quoted []string
 	for _, w := range p.Values["topologyManagerPolicy"] {
@@ -202,7 +294,7 @@ func TestTypesMatchVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"kubelet", "kube-proxy"} {
-		p := Find(name)
+		p := Find(name, "1.37.2")
 		if want := "k8s.io/" + name + " v0" + strings.TrimPrefix(p.Version, "1"); !bytes.Contains(mod, []byte(want+"\n")) {
 			t.Errorf("go.mod does not require %s", want)
 		}

@@ -1,5 +1,5 @@
 cluster "c" {
-  kubernetes = "1.36.4"
+  kubernetes = "1.35.4"
 }
 
 kube_master "m1" {

@@ -2,11 +2,15 @@ package assess
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/versions"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // keptVersions returns the inventory with each unset component version filled in from the running cluster.
@@ -15,7 +19,7 @@ import (
 func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 	// In disputed, an error is a tie between versions on the hosts that the inventory does not resolve. A warning
 	// is an upgrade that this command does not perform.
-	kept, disputed := versions.Keep(a.Cluster, a.State.Probes, versions.Command{Upgrades: a.Scope.Upgrades, SomeHosts: a.Scope.Partial(a.Cluster)})
+	kept, disputed := versions.Keep(a.Cluster, a.State.Probes, versions.Command{Upgrade: a.Scope.Upgrade, SomeHosts: a.Scope.Partial(a.Cluster)})
 	if disputed.HasErrors() {
 		a.Cluster.Quote(disputed)
 		return kept, a.refuse(disputed.Err())
@@ -23,14 +27,40 @@ func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 	for _, waits := range disputed {
 		a.Waiting = append(a.Waiting, waits.Summary)
 	}
-	a.Warnings = append(a.Warnings, a.Waiting...)
-	for _, wrong := range a.Cluster.Assumed() {
-		if kept.Kubernetes == a.Cluster.Kubernetes && kept.Etcd.Version == a.Cluster.Etcd.Version {
-			return kept, a.refuse(a.Cluster.Assumed().Err())
-		}
-		a.Warnings = append(a.Warnings, wrong.Summary+"; the cluster runs another release: ignore this if that release accepts it")
+	var step versions.Step
+	if a.Scope.Upgrade != nil {
+		step, _ = versions.NextStep(a.Cluster, a.State.Probes, *a.Scope.Upgrade) // Keep has returned its problems
+	} else if names := cordonedToUpgrade(a.State.API.Nodes); len(names) > 0 {
+		a.Waiting = append(a.Waiting, "an upgrade is paused, and has left these nodes cordoned: "+listing.Short(names, 5)+
+			". The same command goes on; `drover node uncordon` lets them take pods until then")
 	}
-	return kept, nil
+	a.Warnings = append(a.Warnings, a.Waiting...)
+	var refused diag.Problems
+	for _, wrong := range a.Cluster.Assumed() {
+		component, has, declared := versions.Kubernetes, kept.Kubernetes, a.Cluster.Kubernetes
+		if strings.HasPrefix(wrong.Summary, "etcd ") { // of etcd, only flags are checked, and those problems name their program
+			component, has, declared = versions.Etcd, kept.Etcd.Version, a.Cluster.Etcd.Version
+		}
+		switch retired := wrong.Code == inventory.CodeRetiredSetting; {
+		case retired && step.Minor().Component == component: // the trial of the new programs names it, together with all else
+		case has == declared, retired && versions.Compare(versions.Minor(has), versions.Minor(declared)) >= 0:
+			refused = append(refused, wrong)
+		case retired:
+			a.Warnings = append(a.Warnings, wrong.Summary+"; before the upgrade to it, "+wrong.Fix)
+		default:
+			a.Warnings = append(a.Warnings, wrong.Summary+"; the cluster runs another release: ignore this if that release accepts it")
+		}
+	}
+	return kept, a.refuse(refused.Err())
+}
+
+func cordonedToUpgrade(nodes []kube.NodeState) (names []string) {
+	for _, n := range nodes {
+		if n.CordonedFor == kube.Upgrade {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }
 
 // requireIdentity refuses the operation if it is unknown which cluster the hosts belong to, or if that

@@ -85,7 +85,7 @@ func ofNodes(nodes []kube.NodeState) []Machine {
 // announcing Service addresses, or both. It is empty otherwise, even if another client cordoned its Node.
 func (m Machine) Excluded() string {
 	switch n := m.Node; {
-	case !n.ExcludedToRemove && n.CordonedToRemove:
+	case !n.ExcludedToRemove && n.CordonedFor == kube.Removal:
 		return "cordoned"
 	case !n.ExcludedToRemove:
 		return ""

@@ -79,9 +79,7 @@ func TestEffects(t *testing.T) {
 		}
 	}
 	for _, s := range membership.Of(&inventory.Cluster{}) {
-		if s.Form("1.37.2") == "1.37.2" { // otherwise another value can have the same form
-			noted = append(noted, s.Name)
-		}
+		noted = append(noted, s.Name)
 	}
 	slices.Sort(fixed)
 	slices.Sort(noted)

@@ -56,6 +56,11 @@ type Releases struct {
 	Interrupted func(host string) bool
 	// Upgrade means that all hosts get the cluster's versions. Otherwise each host keeps its own.
 	Upgrade bool
+	// Held are the programs of which each host keeps its version even in an upgrade.
+	Held []string
+	// Declared is the inventory with its own versions, for which its flags are written. It is nil until the hosts have
+	// been probed.
+	Declared *inventory.Cluster
 	// Controller is the binary for drover's controller. Without a Path, only masters that have a controller keep one.
 	Controller resource.Binary
 }

@@ -143,6 +143,9 @@ func (b *builder) membership(h inventory.Host) resource.Step {
 			}
 			if !have.Matches(want) {
 				state["settings"] = "incomplete"
+				if was := have.Settings["kubernetes"]; was != "" && was != kubernetes {
+					state["settings"] = "of Kubernetes " + was
+				}
 			}
 			return state, nil
 		},

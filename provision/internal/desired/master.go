@@ -40,7 +40,7 @@ func (b *builder) controlPlane(h inventory.Host, system []plan.ID) error {
 // etcd adds a master's etcd member. system lists the host's packages and kernel settings, which must come first.
 // Units with the same Serial are restarted one host at a time.
 func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
-	etcd := manifests.Etcd{Service: b.service(b.Cluster.Etcd.ExtraArgs), Name: h.Name, Address: h.Address}
+	etcd := manifests.Etcd{Service: b.serviceOf(h, "etcd", b.Cluster.Etcd.ExtraArgs), Name: h.Name, Address: h.Address}
 	files, err := b.Rendered.all(etcd, etcd.Files)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func caFile(name pki.CAName) pki.File {
 // apiServer adds a master's API server, which uses only the etcd member on the same host.
 func (b *builder) apiServer(h inventory.Host) error {
 	server := manifests.APIServer{
-		Service: b.service(b.Cluster.APIServer.ExtraArgs), Address: h.Address, ServiceCIDR: b.Cluster.ServiceCIDR,
+		Service: b.serviceOf(h, "kube-apiserver", b.Cluster.APIServer.ExtraArgs), Address: h.Address, ServiceCIDR: b.Cluster.ServiceCIDR,
 		EtcdServers: []string{"https://" + netip.AddrPortFrom(h.Address, manifests.EtcdClientPort).String()},
 	}
 	files, err := b.Rendered.all(server, server.Files)
@@ -114,7 +114,7 @@ const apiServerLimit = 4 * time.Minute
 
 func (b *builder) controllerManager(h inventory.Host) error {
 	manager := manifests.ControllerManager{
-		Service: b.service(b.Cluster.ControllerManager.ExtraArgs), ClusterName: b.Cluster.Name, PodCIDR: b.Cluster.PodCIDR,
+		Service: b.serviceOf(h, "kube-controller-manager", b.Cluster.ControllerManager.ExtraArgs), ClusterName: b.Cluster.Name, PodCIDR: b.Cluster.PodCIDR,
 		SigningDuration: b.shortLifetime(), SignerInKeyFile: b.rotatedCAs(),
 	}
 	files, err := b.Rendered.all(manager, manager.Files)
@@ -139,7 +139,7 @@ func (b *builder) controllerManager(h inventory.Host) error {
 }
 
 func (b *builder) scheduler(h inventory.Host) error {
-	scheduler := manifests.Scheduler{Service: b.service(b.Cluster.Scheduler.ExtraArgs)}
+	scheduler := manifests.Scheduler{Service: b.serviceOf(h, "kube-scheduler", b.Cluster.Scheduler.ExtraArgs)}
 	files, err := b.Rendered.all(scheduler, scheduler.Files)
 	if err != nil {
 		return err

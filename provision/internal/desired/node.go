@@ -93,8 +93,8 @@ const minUptime = 5 * time.Second
 // several hosts at once after the first success (RampUp).
 func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	kubelet := manifests.Kubelet{
-		Service: b.service(h.Kubelet.ExtraArgs), ClusterDNS: b.Cluster.DNSAddress(),
-		CgroupDriver: b.cgroupDriver(), MaxPods: h.Kubelet.MaxPods, Config: manifests.Object(h.Kubelet.Config),
+		Service: b.serviceOf(h, "kubelet", h.Kubelet.ExtraArgs), ClusterDNS: b.Cluster.DNSAddress(),
+		CgroupDriver: b.cgroupDriver(), MaxPods: h.Kubelet.MaxPods, Config: b.configOf(h, "kubelet", h.Kubelet.Config),
 	}
 	reserved, err := b.reserved(h)
 	if err != nil {
@@ -160,7 +160,8 @@ func (b *builder) reserved(h inventory.Host) (map[string]string, error) {
 // writes the first one, so kube-proxy does not wait for the kubelet.
 func (b *builder) kubeProxy(h inventory.Host, needs []plan.ID) error {
 	proxy := manifests.KubeProxy{
-		Service: b.service(b.Cluster.KubeProxy.ExtraArgs), PodCIDR: b.Cluster.PodCIDR, Config: manifests.Object(b.Cluster.KubeProxy.Config),
+		Service: b.serviceOf(h, "kube-proxy", b.Cluster.KubeProxy.ExtraArgs), PodCIDR: b.Cluster.PodCIDR,
+		Config: b.configOf(h, "kube-proxy", b.Cluster.KubeProxy.Config),
 	}
 	settings, err := b.Rendered.one(proxy, proxy.Settings)
 	if err != nil {

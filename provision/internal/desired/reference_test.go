@@ -62,6 +62,8 @@ var notes = []struct{ path, on, help string }{
 	{lock.Dir, "masters", "the run that holds the cluster's lock; `drover lock show` shows it"},
 	{history.Dir, "masters", "the runs that changed the cluster; `drover history` lists them"},
 	{snapshot.Dir, "masters", "snapshots of etcd; a reset keeps them"},
+	{snapshot.BeforeUpgradeDir, "masters", "the snapshot from before the last upgrade"},
+	{versions.RecordPath, "masters", "which versions the last upgrade changed, for `upgrade --back`"},
 	{snapshot.BackupDir, "masters", "the newest backup that the controller has made"},
 	{manifests.EtcdJoinPath, "masters", "how etcd begins; it is there until the master has joined"},
 }

@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/versions"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -49,22 +51,54 @@ func (b *builder) mayGoBack(h inventory.Host, component string) bool {
 // keeps the version that it already has.
 func (b *builder) wantedRelease(h inventory.Host, r artifact.Release) (artifact.Release, string) {
 	locked := b.Lock.Files[r.Path] // the digest that the lock file pins, or ""
-	if b.Installed != nil && !b.Upgrade {
-		has, digest := b.Installed(h.Name, r.Component)
-		switch {
-		case has == r.Version:
-			return r, cmp.Or(locked, digest) // the lock file, which pins digests, may no longer list this version
-		case has != "":
-			r = r.OtherVersion(has)
-			return r, cmp.Or(b.Lock.Files[r.Path], digest)
-		}
+	if b.Installed == nil {
+		return r, locked
+	}
+	switch has, digest := b.Installed(h.Name, r.Component); {
+	case has == r.Version:
+		return r, cmp.Or(locked, digest) // the lock file, which pins digests, may no longer list this version
+	case has != "" && !b.replaces(h, r):
+		r = r.OtherVersion(has)
+		return r, cmp.Or(b.Lock.Files[r.Path], digest)
 	}
 	return r, locked
 }
 
+// otherMinor returns the version of a program that a host gets, if the inventory's flags are written for another minor
+// version. Otherwise it returns "".
+func (b *builder) otherMinor(h inventory.Host, program string) string {
+	if b.Declared == nil {
+		return ""
+	}
+	r, declared := artifact.Release{Component: program, Version: b.Cluster.Kubernetes}, b.Declared.Kubernetes
+	if program == "etcd" {
+		r.Version, declared = b.Cluster.Etcd.Version, b.Declared.Etcd.Version
+	}
+	if r, _ = b.wantedRelease(h, r); versions.IsPatch(r.Version, declared) {
+		return ""
+	}
+	return r.Version
+}
+
+// serviceOf returns the inventory's flags of a program, without those that its version on the host does not have.
+func (b *builder) serviceOf(h inventory.Host, program string, args inventory.Args) manifests.Service {
+	if version := b.otherMinor(h, program); version != "" {
+		args = args.For(program, version)
+	}
+	return b.service(args)
+}
+
+// configOf is like serviceOf, for the settings of a program's configuration file.
+func (b *builder) configOf(h inventory.Host, program string, config inventory.Settings) manifests.Object {
+	if version := b.otherMinor(h, program); version != "" {
+		return config.For(version)
+	}
+	return config
+}
+
 // replaces reports whether this run is an upgrade and r replaces another version that is installed on the host.
 func (b *builder) replaces(h inventory.Host, r artifact.Release) bool {
-	if b.Installed == nil || !b.Upgrade {
+	if b.Installed == nil || !b.Upgrade || slices.Contains(b.Held, r.Component) {
 		return false
 	}
 	has, _ := b.Installed(h.Name, r.Component)

@@ -17,6 +17,7 @@ type MemberStatus struct {
 
 	ClusterID   uint64
 	Version     string
+	Storage     Storage
 	Leader      bool   // it is the leader
 	LeaderID    uint64 // 0 if it knows no leader
 	RaftTerm    uint64
@@ -124,7 +125,7 @@ func (c *Client) memberStatus(ctx context.Context, m Member) MemberStatus {
 		out.Err = fmt.Errorf("%s is answered by the member %016x, not %016x", m.ClientURLs[0], st.Header.MemberId, m.ID)
 		return out
 	}
-	out.ClusterID = st.Header.ClusterId
+	out.ClusterID, out.Storage = st.Header.ClusterId, Storage{st.StorageVersion, st.DowngradeInfo.GetEnabled()}
 	out.Version, out.LeaderID, out.Leader = st.Version, st.Leader, st.Leader == m.ID
 	out.RaftTerm, out.RaftIndex, out.RaftApplied = st.RaftTerm, st.RaftIndex, st.RaftAppliedIndex
 	out.DBSize, out.DBInUse, out.DBQuota = st.DbSize, st.DbSizeInUse, st.DbSizeQuota

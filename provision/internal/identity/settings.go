@@ -28,17 +28,16 @@ func Refused(c *inventory.Cluster, seen map[string]facts.Snapshot) error {
 // changed compares an immutable setting with the values in the membership files of this cluster's hosts.
 // Files that lack the setting are skipped: the next apply adds it.
 func changed(c *inventory.Cluster, notes map[string]membership.Note, want membership.Setting) *diag.Problem {
-	by := map[string]string{}  // normalized value → first host that has it
-	has := map[string]string{} // normalized value → the value as that host recorded it
-	var values []string        // in the order of the hosts
+	by := map[string]string{} // value → first host that has it
+	var values []string       // in the order of the hosts
 	for _, h := range c.Hosts() {
 		n, noted := notes[h.Name]
-		value := want.Form(n.Settings[want.Name])         // of the Kubernetes version, only major.minor counts
+		value := n.Settings[want.Name]
 		if !noted || n.Cluster != c.Name || value == "" { // hosts of other clusters are reported by readNotes
 			continue
 		}
 		if by[value] == "" {
-			by[value], has[value] = h.Name, n.Settings[want.Name]
+			by[value] = h.Name
 			values = append(values, value)
 		}
 	}
@@ -47,7 +46,7 @@ func changed(c *inventory.Cluster, notes map[string]membership.Note, want member
 		slices.Sort(values)
 		words := make([]string, len(values))
 		for i, v := range values {
-			words[i] = fmt.Sprintf("%s (on %s)", has[v], by[v])
+			words[i] = fmt.Sprintf("%s (on %s)", v, by[v])
 		}
 		return &diag.Problem{
 			Code: "setting-disputed", At: want.At.Ptr(),
@@ -55,12 +54,12 @@ func changed(c *inventory.Cluster, notes map[string]membership.Note, want member
 			Detail:  fmt.Sprintf("Each host notes it in %s when it becomes a member, and a cluster has one only.", membership.Path),
 			Fix:     "find the host whose note was changed: correct its note, or run `drover reset HOST` and add it again",
 		}
-	case len(values) == 1 && values[0] != want.Form(want.Value):
+	case len(values) == 1 && values[0] != want.Value:
 		return &diag.Problem{
 			Code: "setting-changed", At: want.At.Ptr(),
-			Summary: fmt.Sprintf("%s cannot be changed: the cluster has %s, as %s says, and the inventory has %s", want.Name, has[values[0]], by[values[0]], want.Value),
+			Summary: fmt.Sprintf("%s cannot be changed: the cluster has %s, as %s says, and the inventory has %s", want.Name, values[0], by[values[0]], want.Value),
 			Detail:  want.Why,
-			Fix:     fmt.Sprintf("set %s back to %s; %s", want.Name, has[values[0]], want.Instead),
+			Fix:     fmt.Sprintf("set %s back to %s; %s", want.Name, values[0], want.Instead),
 		}
 	}
 	return nil

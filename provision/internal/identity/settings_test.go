@@ -96,13 +96,6 @@ const serviceCIDR = `c.hcl:5:18: error: service_cidr cannot be changed: the clus
   fix: set service_cidr back to 10.101.0.0/16; to have another one, make a new cluster with it and move the workloads there
 `
 
-const kubernetes = `c.hcl:2:18: error: kubernetes cannot be changed: the cluster has 1.37.2, as m1 says, and the inventory has 1.38.0
-  2 |   kubernetes   = "1.38.0"
-    |                  ^^^^^^^^
-  drover upgrades to other patch releases of the same minor version only.
-  fix: set kubernetes back to 1.37.2; leave it until drover can upgrade to other minor versions
-`
-
 const blockSize = `c.hcl:9:16: error: block_size cannot be changed: the cluster has 26, as m1 says, and the inventory has 25
   9 |   block_size = 25
     |                ^^
@@ -120,15 +113,13 @@ func TestChangesWithoutAVerbAreRefused(t *testing.T) {
 		"nothing":               {},
 		"pod_cidr":              {inventory: []string{"10.100.0.0/16", "10.110.0.0/16"}, want: podCIDR},
 		"service_cidr":          {inventory: []string{"10.101.0.0/16", "10.111.0.0/16"}, want: serviceCIDR},
-		"kubernetes":            {inventory: []string{"1.37.2", "1.38.0"}, want: kubernetes},
+		"another minor version": {inventory: []string{"1.37.2", "1.38.0"}},
 		"another patch release": {inventory: []string{"1.37.2", "1.37.3"}},
 		"block_size":            {inventory: []string{"= 26", "= 25"}, want: blockSize},
-		"an older kubernetes": {inventory: []string{"1.37.2", "1.36.9"},
-			want: strings.NewReplacer("has 1.38.0", "has 1.36.9", `"1.38.0"`, `"1.36.9"`).Replace(kubernetes)},
 		"kubernetes, half upgraded, and pod_cidr": {inventory: []string{"1.37.2", "1.37.3", "10.100.0.0/16", "10.110.0.0/16"},
 			notes: func(n map[string]membership.Note) { n["m1"].Settings["kubernetes"] = "1.37.3" }, want: podCIDR},
 		"all of them": {inventory: []string{"10.100.0.0/16", "10.110.0.0/16", "10.101.0.0/16", "10.111.0.0/16", "1.37.2", "1.38.0", "= 26", "= 25"},
-			want: strings.Join([]string{kubernetes, podCIDR, serviceCIDR, blockSize}, "\n")},
+			want: strings.Join([]string{podCIDR, serviceCIDR, blockSize}, "\n")},
 		"the name": {inventory: []string{`cluster "c"`, `cluster "d"`}, notes: func(n map[string]membership.Note) {
 			delete(n, "n1")
 			delete(n, "n2")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -20,11 +21,19 @@ const excludedAnnotation = "drover.io/excluded"
 // even if another client had set the exclusion label, so that the node has no excludedAnnotation.
 const removingAnnotation = "drover.io/leaving"
 
-// Cordon cordons a node or, if yes is false, uncordons it. Either way it clears removingAnnotation.
+// Cordon cordons a node or, if yes is false, uncordons it. Either way it clears removingAnnotation, and an upgrade no
+// longer uncordons the node.
 func (c *Client) Cordon(ctx context.Context, name string, yes bool) error {
 	var value any
 	if yes {
 		value = true
+		state, err := c.NodeState(ctx, name)
+		if err == nil && state.CordonedFor == Upgrade {
+			err = c.cordonAs(ctx, state, operatorManager)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return c.patchUse(ctx, name, map[string]any{
 		"spec":     map[string]any{"unschedulable": value},
@@ -45,6 +54,33 @@ func (c *Client) CordonToRemove(ctx context.Context, name string) error {
 // drain of the next `kubectl cordon`.
 const drainManager = "drover-bigip-drain"
 
+// upgradeManager is the field manager by which CordonToUpgrade marks a Node, in the same way. operatorManager marks one
+// that the operator has then cordoned as well.
+const upgradeManager, operatorManager = "drover-upgrade", "drover-cordon"
+
+// Purpose is why drover cordoned a node.
+type Purpose string
+
+// The purposes.
+const (
+	Removal Purpose = "removal"
+	Upgrade Purpose = "upgrade"
+)
+
+func cordonedFor(n *corev1.Node) Purpose {
+	switch {
+	case n.Spec.Unschedulable && n.Annotations[removingAnnotation] != "":
+		return Removal
+	case cordonedBy(n, upgradeManager) && !cordonedBy(n, operatorManager):
+		return Upgrade
+	}
+	return ""
+}
+
+func cordonedBy(n *corev1.Node, manager string) bool {
+	return n.Spec.Unschedulable && slices.ContainsFunc(n.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return e.Manager == manager })
+}
+
 // DrainMembers asks the controller to drain a node's members on the BIG-IPs, until the node is uncordoned. It also
 // cordons the node. It does nothing if there is no such Node.
 func (c *Client) DrainMembers(ctx context.Context, name string) error {
@@ -52,10 +88,25 @@ func (c *Client) DrainMembers(ctx context.Context, name string) error {
 	if err != nil || !state.Exists() || state.MembersDrained {
 		return err
 	}
+	return c.cordonAs(ctx, state, drainManager)
+}
+
+// CordonToUpgrade cordons a node and marks it, so that the upgrade uncordons it afterwards. A node that is cordoned
+// already gets no mark.
+func (c *Client) CordonToUpgrade(ctx context.Context, name string) error {
+	state, err := c.NodeState(ctx, name)
+	if err != nil || state.Cordoned {
+		return err
+	}
+	return c.cordonAs(ctx, state, upgradeManager)
+}
+
+// cordonAs cordons a node in the name of a field manager.
+func (c *Client) cordonAs(ctx context.Context, node NodeState, manager string) error {
 	// With the UID, a Node that was deleted meanwhile is not created.
-	patch := fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": %q, "uid": %q}, "spec": {"unschedulable": true}}`, name, state.UID)
-	if _, err := c.typed.CoreV1().Nodes().Patch(ctx, name, types.ApplyPatchType, patch, metav1.PatchOptions{FieldManager: drainManager}); err != nil {
-		return fmt.Errorf("change Node %s: %w", name, err)
+	patch := fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": %q, "uid": %q}, "spec": {"unschedulable": true}}`, node.Name, node.UID)
+	if _, err := c.typed.CoreV1().Nodes().Patch(ctx, node.Name, types.ApplyPatchType, patch, metav1.PatchOptions{FieldManager: manager}); err != nil {
+		return fmt.Errorf("change Node %s: %w", node.Name, err)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ type NodeState struct {
 	Trouble          string     // why it is not Ready; empty if it is
 	KubeletAlive     bool       // its kubelet reports its status, Ready or not
 	Cordoned         bool       // spec.unschedulable is set
-	CordonedToRemove bool       // drover cordoned it in order to remove it
+	CordonedFor      Purpose    // why drover cordoned it; empty if the operator asked for that, or another client did it
 	MembersDrained   bool       // it is cordoned, and drover wants its members on the BIG-IPs drained
 	ExcludedToRemove bool       // drover excluded it in order to remove it
 	Excluded         bool       // it has the label exclude-from-external-load-balancers, from any client
@@ -80,8 +80,8 @@ func NodeStateOf(n *corev1.Node) NodeState {
 		Trouble:          nodeTrouble(n),
 		KubeletAlive:     kubeletAlive(n),
 		Cordoned:         n.Spec.Unschedulable,
-		CordonedToRemove: n.Spec.Unschedulable && n.Annotations[removingAnnotation] != "",
-		MembersDrained:   n.Spec.Unschedulable && slices.ContainsFunc(n.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return e.Manager == drainManager }),
+		CordonedFor:      cordonedFor(n),
+		MembersDrained:   cordonedBy(n, drainManager),
 		ExcludedToRemove: n.Annotations[excludedAnnotation] != "" && (n.Annotations[unverifiedAnnotation] == "" || n.Spec.Unschedulable),
 		Excluded:         n.Labels[corev1.LabelNodeExcludeBalancers] != "", // any value counts, as in Kubernetes
 		ExcludedByOthers: n.Labels[corev1.LabelNodeExcludeBalancers] == "true" && n.Annotations[excludedAnnotation] == "",

@@ -24,7 +24,7 @@ type Note struct {
 	Settings Settings
 }
 
-// Settings holds a cluster's immutable settings, by their names in the inventory.
+// Settings holds a cluster's immutable settings and the host's version of Kubernetes, by their names in the inventory.
 type Settings map[string]string
 
 // names lists the settings in the order in which they are written.
@@ -39,23 +39,11 @@ type Setting struct {
 	Why, Instead string
 }
 
-// Form returns the part of a value that must be equal on all hosts. For Kubernetes that is the minor version, such as
-// 1.32, because patch releases are upgraded host by host. For other settings it is the whole value.
-func (s Setting) Form(value string) string {
-	if s.Name != "kubernetes" {
-		return value
-	}
-	return value[:max(0, strings.LastIndexByte(value, '.'))]
-}
-
 const moveInstead = "to have another one, make a new cluster with it and move the workloads there"
 
 // Of returns the immutable settings of an inventory.
 func Of(c *inventory.Cluster) []Setting {
 	return []Setting{
-		{"kubernetes", c.Kubernetes, c.Where.At("kubernetes"),
-			"drover upgrades to other patch releases of the same minor version only.",
-			"leave it until drover can upgrade to other minor versions"},
 		{"pod_cidr", c.PodCIDR.Masked().String(), c.Where.At("pod_cidr"),
 			"drover has no verb for it: the nodes hold blocks of the old network, the pods that run have addresses of it, and\nthe BIG-IPs have routes to it.",
 			moveInstead},
@@ -70,7 +58,7 @@ func Of(c *inventory.Cluster) []Setting {
 
 // New returns the membership record for a host of the inventory.
 func New(c *inventory.Cluster, uid, host string) Note {
-	n := Note{Cluster: c.Name, UID: uid, Host: host, Settings: Settings{}}
+	n := Note{Cluster: c.Name, UID: uid, Host: host, Settings: Settings{"kubernetes": c.Kubernetes}}
 	for _, s := range Of(c) {
 		n.Settings[s.Name] = s.Value
 	}

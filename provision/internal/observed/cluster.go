@@ -36,7 +36,7 @@ func (c *collector) askCluster(ctx context.Context) {
 	}
 	c.askMembers(ctx, access)
 	machineFinder{c}.askMachines(ctx)
-	if c.mastersJoin() || len(c.mastersLeave()) > 0 || c.want.Upgrades || c.want.Defragments || c.want.Recover != nil {
+	if c.mastersJoin() || len(c.mastersLeave()) > 0 || c.want.Upgrade != nil || c.want.Defragments || c.want.Recover != nil {
 		c.Etcd.Status, c.Etcd.Members, c.Etcd.Disputed = agreed(ctx, access)
 	}
 	if len(c.mastersLeave()) > 0 {

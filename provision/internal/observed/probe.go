@@ -52,7 +52,7 @@ func (c *collector) probeAll(ctx context.Context) {
 	probe := func(hosts []inventory.Host, known func(name string) <-chan struct{}, one prober) {
 		unreachable := c.Fleet.ConnectAll(ctx, hosts, known, func(ctx context.Context, h fleet.Reader) error {
 			base := always
-			if c.want.Health && isMaster(c.Cluster, h.Name()) {
+			if (c.want.Health || c.want.Upgrade != nil) && isMaster(c.Cluster, h.Name()) {
 				base = always.And(snapshot.Scope())
 			}
 			snap, err := one(ctx, h.Name(), scopeOf(byHost()[h.Name()], base))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/internal/versions"
 )
 
 // Scope describes which hosts a command affects, and how.
@@ -25,8 +26,8 @@ type Scope struct {
 	Dead bool
 	// WithoutRoom allows a removal even if the evicted pods do not fit on other nodes.
 	WithoutRoom bool
-	// Upgrades means that hosts get the versions that the inventory sets. Without it each host keeps its own.
-	Upgrades bool
+	// Upgrade is set if hosts get other versions. Without it each host keeps its own.
+	Upgrade *versions.Request
 	// Defragments means that the command gives etcd room again, so the status of its members is read.
 	Defragments bool
 	// Rotates says which keys the command rotates, if any.

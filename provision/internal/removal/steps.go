@@ -66,6 +66,9 @@ func Cordon(node string, yes bool, needs ...plan.ID) resource.Step {
 			if err != nil {
 				return nil, err
 			}
+			if state.CordonedFor == kube.Upgrade {
+				return plan.State{"schedulable": "not until it is upgraded"}, nil
+			}
 			return plan.State{"schedulable": words[state.Cordoned]}, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {

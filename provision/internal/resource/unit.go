@@ -61,7 +61,7 @@ type unitInputs struct {
 	ids    []plan.ID
 }
 
-// Hooks are scripts that run before and after the start of a unit.
+// Hooks are what happens before and after the start of a unit.
 type Hooks struct {
 	// Prepare is a script that prepares the host for a start with new inputs. It may stop the unit.
 	// It must do nothing when nothing needs to be prepared.
@@ -69,6 +69,9 @@ type Hooks struct {
 	// SmokeTest is a script that runs once after each start. It fails with a message if the unit runs
 	// but does not work.
 	SmokeTest string
+	// FormerFiles are the unit's files for the previous versions of its programs, where those differ. They are written
+	// if an upgrade is switched back.
+	FormerFiles []host.File
 }
 
 // WithDigest returns the unit with its Inputs reduced to their digest and IDs, which saves time and memory.
@@ -127,7 +130,7 @@ func (u Unit) Observe(_ context.Context, seen Observation) (plan.State, error) {
 		s["active"] = active + ", but its unit file has changed since"
 	case have.Proxy && u.Verb == "": // a reload does not change the environment
 		s["active"] = active + ", but with a proxy that is no longer configured"
-	case slices.ContainsFunc(rollback{u}.helperLinks(), func(path string) bool { return snap.Files[path].Link != "" }):
+	case (rollback{u}).unfinished(snap, s["inputs"]):
 		s["active"] = active + ", but its upgrade is unfinished"
 	case Flaw(u, snap) != "":
 		s["active"] = active + ", but " + Flaw(u, snap)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -134,6 +135,13 @@ func (r rollback) helperLinks() (paths []string) {
 	return paths
 }
 
+// unfinished reports whether only a "previous" link shows that the unit has to be started: that of a helper, or that of its
+// own program if that was switched forth and back without a start. started is the digest of the inputs of its last start.
+func (r rollback) unfinished(snap facts.Snapshot, started string) bool {
+	left := func(name string) bool { return snap.Files[under(OptDir, name, "previous")].Link != "" }
+	return r.Upgraded && (slices.ContainsFunc(components(r.Needs), left) || started == r.WithDigest().inputs.digest && slices.ContainsFunc(r.programs(), left))
+}
+
 // keep makes the upgrade final: it deletes the "previous" links after the unit has run with the new versions.
 func (r rollback) keep(ctx context.Context, w Env) error {
 	h, err := w.Host(r.Host)
@@ -177,6 +185,11 @@ func (r rollback) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.
 	if r.Ready != nil {
 		ready = r.Ready(ctx, w, c.Action)
 	}
+	if len(r.FormerFiles) > 0 {
+		if err := h.WriteFiles(ctx, r.FormerFiles); err != nil {
+			return "", err
+		}
+	}
 	res, err := h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(wrapScript(r.switchBackScript())), Limit: time.Minute})
 	var programs []string
 	for nameAndVersion := range slices.Chunk(strings.Fields(string(res.Stdout)), 2) {
@@ -210,6 +223,7 @@ for program in %s; do
   fi
 done
 if [ -n "$back" ]; then
+  systemctl daemon-reload
   systemctl reset-failed %[3]s 2>/dev/null || :
   echo $back
   systemctl restart %[3]s

@@ -18,11 +18,13 @@ func Scope() facts.Scope { return facts.Scope{Trees: []string{Dir + "/"}} }
 
 // Newest returns the newest snapshot that the probes of masters show, or nil. Like a Timer, it ignores those from the
 // future.
-func Newest(masters []facts.Snapshot, now time.Time) (newest *Kept) {
+func Newest(masters []facts.Snapshot, now time.Time) *Kept { return newestIn(Dir, masters, now) }
+
+func newestIn(in string, masters []facts.Snapshot, now time.Time) (newest *Kept) {
 	for _, m := range masters {
 		for name := range m.Files {
 			dir, file := path.Split(name)
-			if dir != Dir+"/" {
+			if dir != in+"/" {
 				continue
 			}
 			if at, err := time.Parse(nameLayout, file); err == nil && !at.After(now) && (newest == nil || at.After(newest.Taken)) {

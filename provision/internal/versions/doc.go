@@ -1,3 +1,3 @@
-// Package versions determines which component versions a cluster runs. A version that the inventory does not set stays unchanged,
-// even if a newer drover has a different default.
+// Package versions determines which component versions a cluster runs, and which upgrade comes next. A version that the
+// inventory does not set stays unchanged, even if a newer drover has a different default.
 package versions

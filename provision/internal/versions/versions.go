@@ -1,9 +1,7 @@
 package versions
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -19,12 +17,12 @@ import (
 // name ends in .drover, so the host probe returns its content.
 const Path = membership.Dir + "/versions.drover"
 
-// Scope returns the paths to probe: the versions file and each program's "current" symlink.
+// Scope returns the paths to probe: the versions file, the record of the last upgrade, and each program's "current" symlink.
 func Scope() facts.Scope {
-	s := facts.Scope{Paths: []string{Path}}
+	s := facts.Scope{Paths: []string{Path, RecordPath}}
 	for _, part := range components(&inventory.Cluster{}) {
-		if part.program != "" {
-			s.Paths = append(s.Paths, part.link())
+		for _, program := range part.programs {
+			s.Paths = append(s.Paths, link(program))
 		}
 	}
 	return s
@@ -35,28 +33,46 @@ type component struct {
 	name    string  // its name in the inventory and in the versions file
 	version *string // points to its version field in the inventory.Cluster
 	written bool    // the inventory sets the version; otherwise it is drover's default
-	// program is the install directory of a component that runs from binaries on the hosts. Its "current"
-	// symlink names the version in use. It is empty for components that run from images.
-	program string
+	// programs are the install directories of a component that runs from binaries on the hosts. The "current"
+	// symlink of each names the version in use. There are none for components that run from images.
+	programs []string
 	// early is the version assumed for a cluster that has no record of this component's version. Never change it:
 	// it describes clusters that already exist.
 	early string
-	// upgraded means that only `drover upgrade` changes the version. Otherwise `drover apply` does.
-	upgraded bool
+	// stepwise means that it changes by one minor version at a time, and only by `drover upgrade`.
+	stepwise bool
 }
+
+// The components whose minor versions are upgrades of their own.
+const (
+	Kubernetes = "kubernetes"
+	Etcd       = "etcd"
+	Containerd = "containerd"
+	Calico     = "calico"
+)
+
+// APIServer is the program whose version is that of the cluster's Kubernetes.
+const APIServer = "kube-apiserver"
 
 // components lists the versioned components. Writing to a component's version field changes c.
 func components(c *inventory.Cluster) []component {
+	kubernetes := []string{"kubelet", "kube-proxy", APIServer, "kube-controller-manager", "kube-scheduler"}
 	return []component{
-		{name: "kubernetes", version: &c.Kubernetes, written: c.Where.Written("kubernetes"), program: "kubelet", upgraded: true},
-		{name: "etcd", version: &c.Etcd.Version, written: c.Etcd.Where.Written("version"), program: "etcd", upgraded: true},
-		{name: "containerd", version: &c.Containerd.Version, written: c.Containerd.Where.Written("version"), program: "containerd", upgraded: true},
-		{name: "runc", version: &c.Runc.Version, written: c.Runc.Where.Written("version"), program: "runc", upgraded: true},
-		{name: "cni", version: &c.CNI.Version, written: c.CNI.Where.Written("version"), program: "cni-plugins", upgraded: true},
+		{name: Kubernetes, version: &c.Kubernetes, written: c.Where.Written("kubernetes"), programs: kubernetes, stepwise: true},
+		{name: Etcd, version: &c.Etcd.Version, written: c.Etcd.Where.Written("version"), programs: []string{"etcd"}, stepwise: true},
+		{name: Containerd, version: &c.Containerd.Version, written: c.Containerd.Where.Written("version"), programs: []string{"containerd"}, stepwise: true},
+		{name: "runc", version: &c.Runc.Version, written: c.Runc.Where.Written("version"), programs: []string{"runc"}},
+		{name: "cni", version: &c.CNI.Version, written: c.CNI.Where.Written("version"), programs: []string{"cni-plugins"}},
 		{name: "pause", version: &c.Pause.Version, written: c.Pause.Where.Written("version"), early: "3.10.1"},
 		{name: "coredns", version: &c.CoreDNS.Version, written: c.CoreDNS.Where.Written("version"), early: "1.14.7"},
-		{name: "calico", version: &c.Calico.Version, written: c.Calico.Where.Written("version"), early: "3.30.1"},
+		{name: Calico, version: &c.Calico.Version, written: c.Calico.Where.Written("version"), early: "3.30.1", stepwise: true},
 	}
+}
+
+// Programs returns the programs of a component.
+func Programs(name string) []string {
+	all := components(&inventory.Cluster{})
+	return all[slices.IndexFunc(all, func(part component) bool { return part.name == name })].programs
 }
 
 // Text returns the content of the versions file. A master's membership file, which records the cluster that it
@@ -64,7 +80,7 @@ func components(c *inventory.Cluster) []component {
 func Text(c *inventory.Cluster) string {
 	var b strings.Builder
 	for _, part := range components(c) {
-		if part.program == "" {
+		if part.programs == nil {
 			fmt.Fprintf(&b, "%s=%s\n", part.name, *part.version)
 		}
 	}
@@ -73,51 +89,54 @@ func Text(c *inventory.Cluster) string {
 
 // Command describes which versions the running drover command may change.
 type Command struct {
-	// Upgrades means that the command installs the inventory's versions. Otherwise each host keeps its
-	// version.
-	Upgrades bool
+	// Upgrade is set if the command changes the versions of hosts. Otherwise each host keeps its own.
+	Upgrade *Request
 	// SomeHosts means that the command is limited to some hosts, and so must not change cluster-wide images.
 	SomeHosts bool
 }
 
 // Keep returns the inventory with the versions that a command must install. A version that the command may not change, or that
-// the inventory does not set, is the one that most hosts have. It returns c itself if there is no cluster yet or nothing differs.
-// A tie between versions that the inventory does not resolve is an error. Warnings list the versions that need another command.
+// the inventory does not set, is the one that the cluster has. It returns c itself if there is no cluster yet or nothing differs.
+// A tie between versions that the inventory does not resolve is an error, and so is an upgrade that cannot be made. Warnings list
+// the versions that need another command.
 func Keep(c *inventory.Cluster, seen map[string]facts.Snapshot, command Command) (*inventory.Cluster, diag.Problems) {
 	members := membersOf(c, seen)
 	if len(members) == 0 {
 		return c, nil
 	}
+	var step Step
 	var problems diag.Problems
-	var waits []string
+	if command.Upgrade != nil {
+		step, problems = NextStep(c, seen, *command.Upgrade)
+	}
+	last := recordOn(members)
+	waits := waiting{back: last.Back}
 	kept, differs := *c, false
 	for _, part := range components(&kept) {
-		// has is the version that most members run, and other its rival in a tie. old lists the running versions
-		// that differ from the target.
-		has, other := most(members, part)
-		target := *part.version
-		if !part.written {
-			target = has
-		}
-		old := others(members, part, target)
+		// The versions file is written when the new images run. Until then, no command may bring the old ones back.
+		s := part.stateOn(members, last.Moves)
+		has, old := s.has, s.others(s.target)
+		move, moves := step.Move(part.name)
 		switch {
-		case other != "" && !part.written:
+		case moves:
+			has = move.To
+		case s.rival != "" && !part.written:
 			problems = append(problems, diag.Problem{
 				Code: "version-disputed", At: c.Where.Block.Ptr(),
-				Summary: fmt.Sprintf("as many hosts have %s %s as have %s, and the inventory does not say which is wanted", part.name, has, other),
+				Summary: fmt.Sprintf("as many hosts have %s %s as have %s, and the inventory does not say which is wanted", part.name, has, s.rival),
 				Fix:     "write it: " + part.example(has),
 			})
 		// Only `drover upgrade` may make this change, so keep the running version.
-		case len(old) > 0 && part.upgraded && !command.Upgrades && (part.name != "kubernetes" || IsPatch(has, target)):
-			waits = append(waits, fmt.Sprintf("%s %s → %s", part.name, strings.Join(old, " and "), target))
-			if other == target { // an upgrade was interrupted: new hosts get the new version
-				has = target
+		case part.needsUpgrade(old, s.target):
+			waits.add(part, s)
+			if s.rival == s.target { // an upgrade was interrupted: new hosts get the new version
+				has = s.target
 			}
 		// An image is cluster-wide, so a command for only some hosts keeps the running version.
-		case part.written && part.program == "" && command.SomeHosts && len(old) > 0:
+		case part.written && command.SomeHosts && len(old) > 0:
 			problems = append(problems, diag.Problem{
 				Severity: diag.Warning, Code: "version-waits", At: c.Where.Block.Ptr(),
-				Summary: fmt.Sprintf("%s stays %s, because this command is about some hosts only: `drover apply` changes it to %s", part.name, has, target),
+				Summary: fmt.Sprintf("%s stays %s, because this command is about some hosts only: `drover apply` changes it to %s", part.name, has, s.target),
 			})
 		case part.written:
 			continue
@@ -126,11 +145,8 @@ func Keep(c *inventory.Cluster, seen map[string]facts.Snapshot, command Command)
 			*part.version, differs = has, true
 		}
 	}
-	if len(waits) > 0 {
-		problems = append(problems, diag.Problem{
-			Severity: diag.Warning, Code: "upgrade-waits", At: c.Where.Block.Ptr(),
-			Summary: "an upgrade waits: " + strings.Join(waits, ", ") + ". `drover upgrade` makes it",
-		})
+	if len(waits.parts) > 0 && command.Upgrade == nil {
+		problems = append(problems, diag.Problem{Severity: diag.Warning, Code: "upgrade-waits", At: c.Where.Block.Ptr(), Summary: waits.String()})
 	}
 	if !differs {
 		return c, problems
@@ -138,9 +154,43 @@ func Keep(c *inventory.Cluster, seen map[string]facts.Snapshot, command Command)
 	return &kept, problems
 }
 
+// needsUpgrade reports whether only `drover upgrade` may replace the versions in old with target. `drover apply` changes
+// images, except for Calico's minor version.
+func (part component) needsUpgrade(old []string, target string) bool {
+	return slices.ContainsFunc(old, func(v string) bool { return part.programs != nil || part.stepwise && !IsPatch(v, target) })
+}
+
+// waiting describes the changes of versions that are left to `drover upgrade`.
+type waiting struct {
+	parts  []string
+	paused bool // hosts differ among themselves
+	lower  bool // the inventory has an earlier minor version
+	back   bool // the last upgrade went back
+}
+
+func (w *waiting) add(part component, s state) {
+	old := s.others(s.target)
+	w.parts = append(w.parts, fmt.Sprintf("%s %s → %s", part.name, strings.Join(old, " and "), s.target))
+	w.paused = w.paused || len(s.running) > 1
+	w.lower = w.lower || part.stepwise && minorsBetween(old[len(old)-1], s.target) < 0
+}
+
+func (w waiting) String() string {
+	parts := strings.Join(w.parts, ", ")
+	switch {
+	case w.paused && (w.back || w.lower):
+		return "an upgrade is paused on its way back: " + parts + " is what the inventory asks for. `drover upgrade --back` goes on"
+	case w.paused:
+		return "an upgrade is paused: " + parts + ". `drover upgrade` goes on, and `drover upgrade --back` returns"
+	case w.lower:
+		return "an upgrade waits: " + parts + ". `drover upgrade --back` makes it"
+	}
+	return "an upgrade waits: " + parts + ". `drover upgrade` makes it"
+}
+
 // example returns how an inventory sets the version.
 func (part component) example(version string) string {
-	if part.name == "kubernetes" {
+	if part.name == Kubernetes {
 		return fmt.Sprintf("kubernetes = %q", version)
 	}
 	return fmt.Sprintf("%s { version = %q }", part.name, version)
@@ -176,9 +226,19 @@ func Installed(host facts.Snapshot, program string) (version, digest string) {
 // before that version ran successfully.
 func Interrupted(c *inventory.Cluster, host facts.Snapshot) bool {
 	return slices.ContainsFunc(slices.Concat(artifact.NodeReleases(c), artifact.MasterReleases(c)), func(r artifact.Release) bool {
-		_, left := host.Files[resource.OptDir+"/"+r.Component+"/previous"]
-		return left
+		return Untried(host, r.Component)
 	})
+}
+
+// Previous returns the version that an Untried program is switched back to if it fails, or "".
+func Previous(host facts.Snapshot, program string) string {
+	return host.Files[resource.OptDir+"/"+program+"/previous"].Link
+}
+
+// Untried reports whether a program on the host was switched to a version that has yet to run successfully.
+func Untried(host facts.Snapshot, program string) bool {
+	_, left := host.Files[resource.OptDir+"/"+program+"/previous"]
+	return left
 }
 
 // Mixed reports whether any member of the cluster has another version of a program than the inventory, or an
@@ -191,60 +251,4 @@ func Mixed(c *inventory.Cluster, seen map[string]facts.Snapshot) bool {
 			return has != "" && has != r.Version
 		})
 	})
-}
-
-// IsPatch reports whether two versions are patch releases of the same minor version.
-func IsPatch(a, b string) bool {
-	minor := func(v string) string { return v[:max(0, strings.LastIndexByte(v, '.'))] }
-	return minor(a) == minor(b)
-}
-
-// others returns the versions that members have instead of the wanted one.
-func others(members []facts.Snapshot, part component, wanted string) (all []string) {
-	for _, m := range members {
-		if has := part.on(m); has != "" && has != wanted {
-			all = append(all, has)
-		}
-	}
-	if part.early != "" && part.early != wanted && !slices.ContainsFunc(members, func(m facts.Snapshot) bool { return part.on(m) != "" }) {
-		return []string{part.early}
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
-}
-
-// most returns the version that most members have. If there is a tie, other is the competing version.
-func most(members []facts.Snapshot, part component) (version, other string) {
-	count := map[string]int{}
-	for _, m := range members {
-		if has := part.on(m); has != "" {
-			count[has]++
-		}
-	}
-	all := slices.SortedFunc(maps.Keys(count), func(a, b string) int { return cmp.Or(cmp.Compare(count[b], count[a]), cmp.Compare(a, b)) })
-	switch {
-	case len(all) == 0:
-		return part.early, ""
-	case len(all) > 1 && count[all[0]] == count[all[1]]:
-		return all[0], all[1]
-	}
-	return all[0], ""
-}
-
-// link returns the path of the program's "current" symlink, whose target is the version in use.
-func (part component) link() string { return resource.OptDir + "/" + part.program + "/current" }
-
-// on returns the version on a member, or "" if it is unknown.
-func (part component) on(m facts.Snapshot) string {
-	if has := m.Files[part.link()].Link; part.program != "" && has != "" {
-		return has
-	}
-	for _, path := range []string{Path, membership.Path} { // the membership file has the versions of the bootstrap
-		for line := range strings.Lines(m.Texts[path]) {
-			if name, version, _ := strings.Cut(strings.TrimSpace(line), "="); name == part.name {
-				return version
-			}
-		}
-	}
-	return ""
 }

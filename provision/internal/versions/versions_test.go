@@ -45,12 +45,12 @@ func TestKeep(t *testing.T) {
 		}
 		return s
 	}
-	if kept, _ := Keep(&newer, map[string]facts.Snapshot{"m1": {}}, Command{Upgrades: true}); kept != &newer {
+	if kept, _ := Keep(&newer, map[string]facts.Snapshot{"m1": {}}, Command{Upgrade: &Request{}}); kept != &newer {
 		t.Error("a new cluster has versions of before")
 	}
 	seen := map[string]facts.Snapshot{"m1": host("2.2.1", map[string]string{Path: "calico=3.30.0\n"}), "n1": host("2.2.0", nil), "n2": host("2.2.1", nil)}
 	seen["m1"].Files["/opt/drover/etcd/current"] = facts.File{Link: "3.6.8"}
-	kept, problems := Keep(&newer, seen, Command{Upgrades: true})
+	kept, problems := Keep(&newer, seen, Command{Upgrade: &Request{}})
 	if problems != nil {
 		t.Error(problems)
 	}
@@ -65,12 +65,12 @@ func TestKeep(t *testing.T) {
 	if newer.Etcd.Version != "3.7.0" {
 		t.Error("the inventory was changed")
 	}
-	if again, _ := Keep(kept, seen, Command{Upgrades: true}); again != kept {
+	if again, _ := Keep(kept, seen, Command{Upgrade: &Request{}}); again != kept {
 		t.Error("what does not differ is another inventory")
 	}
 	// An upgrade that was given up half-way: nobody can know what is wanted.
 	delete(seen, "n2")
-	if _, problems := Keep(&newer, seen, Command{Upgrades: true}); len(problems) != 1 || !strings.Contains(problems[0].Summary, "as many hosts have containerd 2.2.0 as have 2.2.1") {
+	if _, problems := Keep(&newer, seen, Command{Upgrade: &Request{}}); len(problems) != 1 || !strings.Contains(problems[0].Summary, "as many hosts have containerd 2.2.0 as have 2.2.1") {
 		t.Errorf("%v", problems)
 	}
 }
@@ -92,19 +92,19 @@ func TestKeepAfterCutOff(t *testing.T) {
 
 // A run about some nodes leaves alone what runs from images on all of them, and says so.
 func TestKeepOfARunAboutSomeNodes(t *testing.T) {
-	c := load(t, "calico { version = \"3.31.0\" }\nrunc { version = \"1.3.6\" }\n")
+	c := load(t, "calico { version = \"3.30.2\" }\nrunc { version = \"1.3.6\" }\n")
 	seen := map[string]facts.Snapshot{"m1": {
 		Texts: map[string]string{membership.Path: "cluster=c\n", Path: "calico=3.30.1\n"},
 		Files: map[string]facts.File{"/opt/drover/runc/current": {Link: "1.3.0"}},
 	}}
-	kept, problems := Keep(c, seen, Command{Upgrades: true, SomeHosts: true})
+	kept, problems := Keep(c, seen, Command{Upgrade: &Request{}, SomeHosts: true})
 	if kept.Calico.Version != "3.30.1" || kept.Runc.Version != "1.3.6" {
 		t.Errorf("Calico %s, runc %s", kept.Calico.Version, kept.Runc.Version)
 	}
 	if len(problems) != 1 || problems.HasErrors() || !strings.Contains(problems[0].Summary, "calico stays 3.30.1") {
 		t.Errorf("%v", problems)
 	}
-	if kept, problems := Keep(c, seen, Command{Upgrades: true}); kept.Calico.Version != "3.31.0" || problems != nil {
+	if kept, problems := Keep(c, seen, Command{Upgrade: &Request{}}); kept.Calico.Version != "3.30.2" || problems != nil {
 		t.Errorf("Calico %s, %v", kept.Calico.Version, problems)
 	}
 }
@@ -122,26 +122,28 @@ func TestUpgradeWaits(t *testing.T) {
 		}}
 	}
 	old, upgraded := host("1.37.2", "3.6.16"), host("1.37.3", "3.6.17")
+	server := host("1.37.2", "3.6.16")
+	server.Files["/opt/drover/kube-apiserver/current"] = facts.File{Link: "1.38.0"}
+	const goesOn = ". `drover upgrade` goes on, and `drover upgrade --back` returns"
 	for name, test := range map[string]struct {
 		inventory        *inventory.Cluster
 		seen             map[string]facts.Snapshot
 		kubernetes, etcd string // that a new host gets
 		waits            string
 	}{
-		"nothing waits":         {written("1.37.2", "3.6.16"), map[string]facts.Snapshot{"m1": old, "n1": old}, "1.37.2", "3.6.16", ""},
-		"both wait":             {written("1.37.3", "3.6.17"), map[string]facts.Snapshot{"m1": old, "n1": old}, "1.37.2", "3.6.16", "kubernetes 1.37.2 → 1.37.3, etcd 3.6.16 → 3.6.17"},
-		"one of three is left":  {written("1.37.3", "3.6.17"), map[string]facts.Snapshot{"m1": upgraded, "n1": upgraded, "n2": old}, "1.37.3", "3.6.17", "kubernetes 1.37.2 → 1.37.3, etcd 3.6.16 → 3.6.17"},
-		"half of them are left": {written("1.37.3", "3.6.16"), map[string]facts.Snapshot{"m1": host("1.37.3", "3.6.16"), "n1": old}, "1.37.3", "3.6.16", "kubernetes 1.37.2 → 1.37.3"},
-		"back to a former one":  {written("1.37.2", "3.6.16"), map[string]facts.Snapshot{"m1": upgraded}, "1.37.3", "3.6.17", "kubernetes 1.37.3 → 1.37.2, etcd 3.6.17 → 3.6.16"},
-		"another minor version": {written("1.38.0", "3.6.16"), map[string]facts.Snapshot{"m1": old}, "1.38.0", "3.6.16", ""}, // it is refused
+		"nothing waits":               {written("1.37.2", "3.6.16"), map[string]facts.Snapshot{"m1": old, "n1": old}, "1.37.2", "3.6.16", ""},
+		"both wait":                   {written("1.37.3", "3.6.17"), map[string]facts.Snapshot{"m1": old, "n1": old}, "1.37.2", "3.6.16", "an upgrade waits: kubernetes 1.37.2 → 1.37.3, etcd 3.6.16 → 3.6.17. `drover upgrade` makes it"},
+		"one of three is left":        {written("1.37.3", "3.6.17"), map[string]facts.Snapshot{"m1": upgraded, "n1": upgraded, "n2": old}, "1.37.3", "3.6.17", "an upgrade is paused: kubernetes 1.37.2 → 1.37.3, etcd 3.6.16 → 3.6.17" + goesOn},
+		"half of them are left":       {written("1.37.3", "3.6.16"), map[string]facts.Snapshot{"m1": host("1.37.3", "3.6.16"), "n1": old}, "1.37.3", "3.6.16", "an upgrade is paused: kubernetes 1.37.2 → 1.37.3" + goesOn},
+		"back to a former one":        {written("1.37.2", "3.6.16"), map[string]facts.Snapshot{"m1": upgraded}, "1.37.3", "3.6.17", "an upgrade waits: kubernetes 1.37.3 → 1.37.2, etcd 3.6.17 → 3.6.16. `drover upgrade` makes it"},
+		"another minor version":       {written("1.38.0", "3.6.16"), map[string]facts.Snapshot{"m1": old}, "1.37.2", "3.6.16", "an upgrade waits: kubernetes 1.37.2 → 1.38.0. `drover upgrade` makes it"},
+		"an earlier minor version":    {written("1.36.7", "3.6.16"), map[string]facts.Snapshot{"m1": old}, "1.37.2", "3.6.16", "an upgrade waits: kubernetes 1.37.2 → 1.36.7. `drover upgrade --back` makes it"},
+		"only the API server is done": {written("1.38.0", "3.6.16"), map[string]facts.Snapshot{"m1": server, "n1": old, "n2": old}, "1.38.0", "3.6.16", "an upgrade is paused: kubernetes 1.37.2 → 1.38.0" + goesOn},
 	} {
 		kept, problems := Keep(test.inventory, test.seen, Command{})
 		waits := ""
 		for _, p := range problems {
 			waits += p.Summary
-		}
-		if test.waits != "" {
-			test.waits = "an upgrade waits: " + test.waits + ". `drover upgrade` makes it"
 		}
 		if kept.Kubernetes != test.kubernetes || kept.Etcd.Version != test.etcd || waits != test.waits || problems.HasErrors() {
 			t.Errorf("%s: Kubernetes %s, etcd %s, %q", name, kept.Kubernetes, kept.Etcd.Version, waits)

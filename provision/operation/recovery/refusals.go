@@ -14,6 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/internal/versions"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -151,12 +152,11 @@ func (r *recovering) findTarget() (string, error) {
 // checkBackup refuses a backup that does not fit the hosts.
 func (r *recovering) checkBackup() error {
 	file, state := r.From.file, r.in.Observed
-	minor := func(version string) string { return version[:max(0, strings.LastIndexByte(version, '.'))] }
-	switch stored := minor(file.Manifest.Snapshot.Version); {
+	switch stored, runs := file.Manifest.Snapshot.Version, r.in.Cluster.Etcd.Version; {
 	case file.Manifest.Cluster != r.in.Cluster.Name || file.Manifest.UID != state.UID:
 		return fmt.Errorf("the backup is of the cluster %q (%s), not of %q (%s)", file.Manifest.Cluster, file.Manifest.UID, r.in.Cluster.Name, state.UID)
-	case stored != "" && stored != minor(r.in.Cluster.Etcd.Version):
-		return fmt.Errorf("the backup was made by etcd %s, and %s would run etcd %s\n  fix: write a version of %[1]s into the inventory's etcd block", stored, r.survivor.Name, r.in.Cluster.Etcd.Version)
+	case stored != "" && !versions.IsPatch(stored, runs) && !versions.IsNextMinor(stored, runs): // as in an upgrade
+		return fmt.Errorf("the backup was made by etcd %s, and %s would run etcd %s\n  fix: write a version of %[1]s into the inventory's etcd block", versions.Minor(stored), r.survivor.Name, runs)
 	}
 	for _, f := range trust.Files() {
 		if have := state.Probes[r.survivor.Name].Files[f.Path].SHA256; have != "" && have != file.Keys.Digest(f.Path) {

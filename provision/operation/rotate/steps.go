@@ -151,7 +151,7 @@ func (s *stage) planSnapshots() {
 		s.then(resource.Step{
 			ID: plan.NewID(m.Name, "rotation", "snapshots"), Want: plan.State{"with the old key": "none"}, Reads: snapshot.Scope(), OnlyWaits: true,
 			ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
-				if old := snapshot.Newest([]facts.Snapshot{seen.Hosts[m.Name]}, s.at.Since); old != nil {
+				if old := snapshot.Before(seen.Hosts[m.Name], s.at.Since); old != nil {
 					return plan.State{"with the old key": old.Path}, nil
 				}
 				return plan.State{"with the old key": "none"}, nil

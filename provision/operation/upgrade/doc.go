@@ -1,3 +1,3 @@
-// Package upgrade installs the versions of the inventory on all hosts, without stopping the cluster or its
-// pods.
+// Package upgrade installs the versions of the inventory on all hosts while the cluster serves, one minor version at a
+// time, and takes an upgrade back.
 package upgrade

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -10,15 +9,12 @@ import (
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/versions"
-	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// This file orders an upgrade. The new releases are unpacked on all hosts before anything is stopped. Then
-// etcd is upgraded on all masters, then the API servers, then the controller managers and schedulers. The node
-// components follow in waves (groups of hosts that double in size), each ending with a gate: a step that waits
-// until the nodes are Ready. Deployments and DaemonSets come last.
+// This file orders an upgrade. The new releases are unpacked on all hosts and tried on a master, and a snapshot is
+// taken, before anything is stopped. Then etcd is upgraded on all masters, then the API servers, then the controller
+// managers and schedulers. The node components follow in waves. Deployments and DaemonSets come last.
 
 // parts are the resources that an upgrade puts in order.
 type parts struct {
@@ -26,6 +22,7 @@ type parts struct {
 	units     map[string][]plan.ID // the systemd units of all hosts, by unit name
 	hosts     []string             // the hosts with a kubelet, in the inventory's order
 	workloads []plan.ID            // Deployments and DaemonSets
+	objects   []plan.ID            // all other API objects
 }
 
 func partsOf(wanted resource.Set) parts {
@@ -43,104 +40,87 @@ func partsOf(wanted resource.Set) parts {
 		case resource.Object:
 			if kind := r.Object.GetKind(); kind == "Deployment" || kind == "DaemonSet" {
 				p.workloads = append(p.workloads, id)
+			} else {
+				p.objects = append(p.objects, id)
 			}
 		}
 	}
 	return p
 }
 
-// inOrder adds the dependencies that order an upgrade. Without them everything would change at once.
-func inOrder(p *operation.Proposal, in operation.Input) {
-	// earlier maps each resource to those that it must wait for.
-	parts, earlier := partsOf(p.Wanted), map[plan.ID][]plan.ID{}
-	first, then, notReady := parts.split(p, in)
+// gets reports whether a host gets a new release of one of the programs.
+func (p parts) gets(host string, programs ...string) bool {
+	return slices.ContainsFunc(programs, func(program string) bool { return slices.Contains(p.releases[host], resource.ReleaseID(host, program)) })
+}
+
+// inOrder adds the steps of the upgrade, and the dependencies that order it. Without them everything would change at once.
+func (u *upgrading) inOrder() error {
+	parts := partsOf(u.p.Wanted)
+	first, then, notReady := u.split(parts)
 	// This gate checks nothing. It is a barrier: it waits for the steps in its Again list, which unpack the
 	// releases.
 	releases := resource.Gate{
 		Name: "releases", What: "all hosts to have the new releases", Limit: time.Minute,
 		Check: func(context.Context, *cluster.Client) error { return nil },
 	}
-	for _, host := range slices.Concat(first, then) { // skip NotReady nodes, where a full disk could block the upgrade
-		releases.Again = append(releases.Again, parts.releases[host]...)
+	for _, host := range parts.hosts {
+		if !slices.Contains(notReady, host) { // there, a full disk could block the upgrade
+			releases.Again = append(releases.Again, parts.releases[host]...)
+		}
 	}
-	gates, last := []resource.Resource{releases}, []plan.ID{releases.Item().ID}
-	for _, units := range [][]plan.ID{
-		parts.units[manifests.EtcdUnit], parts.units[manifests.APIServerUnit],
-		slices.Concat(parts.units[manifests.ControllerManagerUnit], parts.units[manifests.SchedulerUnit]),
-	} {
-		for _, id := range units {
-			earlier[id] = last
-		}
-		last = units
+	// It is listed first, so that the plan begins with the releases, in the order of the hosts.
+	wanted, last := &u.p.Wanted, []plan.ID{releases.Item().ID}
+	wanted.Resources, wanted.Items = slices.Concat([]resource.Resource{releases}, wanted.Resources), slices.Concat([]plan.Item{releases.Item()}, wanted.Items)
+	trials, err := u.trials()
+	if err != nil {
+		return err
 	}
-	// A wave has at most a tenth of the hosts, but at least one. The group "first" is upgraded as a whole before
-	// them.
-	for n, hosts := range slices.Concat([][]string{first}, waves(then, len(parts.hosts)/10)) {
-		if len(hosts) == 0 {
-			continue
-		}
-		gate := resource.Gate{
-			Name: fmt.Sprintf("wave-%d", n), What: "these nodes to be Ready again: " + listing.Short(hosts, 3), Limit: readyLimit, Reported: true,
-			Check: func(ctx context.Context, c *cluster.Client) error { return c.NodesReady(ctx, hosts...) },
-		}
-		for _, host := range hosts {
-			gate.Again = append(gate.Again, upgradeNode(host, earlier, last)...)
-		}
-		gates, last = append(gates, gate), []plan.ID{gate.Item().ID}
+	last = u.secure(append(last, trials...))
+	if u.minor.Component == versions.Calico { // its resource definitions and roles
+		u.after(last, parts.objects...)
+	}
+	enable, cancel := u.downgrade()
+	last = u.after(u.add(last, enable...), parts.units[manifests.EtcdUnit]...)
+	last = u.after(u.add(last, cancel...), parts.units[manifests.APIServerUnit]...)
+	last = u.after(last, slices.Concat(parts.units[manifests.ControllerManagerUnit], parts.units[manifests.SchedulerUnit])...)
+	if last, err = u.inWaves(parts, first, then, last); err != nil {
+		return err
 	}
 	for _, host := range notReady {
-		upgradeNode(host, earlier, last)
+		u.node(host, last)
 	}
-	for _, id := range parts.workloads {
-		earlier[id] = last
-	}
-	p.Add(gates...)
-	p.After(earlier)
+	u.after(last, parts.workloads...)
+	u.p.After(u.earlier)
+	return nil
 }
 
-// readyLimit is how long the nodes of a wave may take to be Ready again.
-const readyLimit = 5 * time.Minute
+// after has resources wait for those in last, and returns them.
+func (u *upgrading) after(last []plan.ID, ids ...plan.ID) []plan.ID {
+	for _, id := range ids {
+		u.earlier[id] = slices.Concat(u.earlier[id], last)
+	}
+	return ids
+}
 
-// upgradeNode records in earlier the order of one host's node components, and returns their IDs. runc, the CNI
-// plugins and containerd wait for the steps in last. The kubelet follows containerd, and kube-proxy the kubelet.
-func upgradeNode(host string, earlier map[plan.ID][]plan.ID, last []plan.ID) []plan.ID {
-	runc, cni := resource.ArtifactID(host, "runc"), resource.ArtifactID(host, "cni-plugins")
+// add adds steps that wait for those in last. It returns what comes last then: their IDs, or last if there are none.
+func (u *upgrading) add(last []plan.ID, steps ...resource.Resource) []plan.ID {
+	if len(steps) == 0 {
+		return last
+	}
+	u.p.Add(steps...)
+	var ids []plan.ID
+	for _, item := range u.p.Wanted.Items[len(u.p.Wanted.Items)-len(steps):] {
+		ids = append(ids, item.ID)
+	}
+	return u.after(last, ids...)
+}
+
+// node orders one host's node components, and returns their IDs. runc, the CNI plugins and containerd wait for the steps
+// in last. The kubelet follows containerd, and kube-proxy the kubelet.
+func (u *upgrading) node(host string, last []plan.ID) []plan.ID {
 	containerd, kubelet := resource.UnitID(host, manifests.ContainerdUnit), resource.UnitID(host, manifests.KubeletUnit)
-	proxy := resource.UnitID(host, manifests.KubeProxyUnit)
-	earlier[runc], earlier[cni], earlier[containerd] = last, last, last
-	earlier[kubelet], earlier[proxy] = []plan.ID{containerd}, []plan.ID{kubelet}
-	return []plan.ID{runc, cni, containerd, kubelet, proxy}
-}
-
-// split divides the hosts into three groups, in upgrade order. first has the hosts that need no new release,
-// and those with an interrupted upgrade, whose new versions may be broken. then has the other Ready nodes.
-// notReady comes last so that it blocks no other host: the health of these nodes is no test of a new version.
-func (parts parts) split(p *operation.Proposal, in operation.Input) (first, then, notReady []string) {
-	for _, host := range parts.hosts {
-		trouble := in.Observed.Node(host).Trouble // why the Node is not Ready; empty if it is
-		switch {
-		case versions.Interrupted(in.Cluster, in.Observed.Probes[host]):
-			first = append(first, host)
-		case trouble != "":
-			notReady = append(notReady, host)
-			if len(parts.releases[host]) > 0 {
-				p.Warnings = append(p.Warnings, fmt.Sprintf("%s %s: it is upgraded last", host, trouble))
-			}
-		case len(parts.releases[host]) == 0:
-			first = append(first, host)
-		default:
-			then = append(then, host)
-		}
-	}
-	return first, then, notReady
-}
-
-// waves splits hosts into groups that are upgraded one after the other: one host, then twice as many each
-// time, up to most.
-func waves(hosts []string, most int) (out [][]string) {
-	for size := 1; len(hosts) > 0; size = max(1, min(2*size, most)) {
-		size = min(size, len(hosts))
-		out, hosts = append(out, hosts[:size]), hosts[size:]
-	}
-	return out
+	return slices.Concat(
+		u.after(last, resource.ArtifactID(host, "runc"), resource.ArtifactID(host, "cni-plugins"), containerd),
+		u.after([]plan.ID{containerd}, kubelet), u.after([]plan.ID{kubelet}, resource.UnitID(host, manifests.KubeProxyUnit)),
+	)
 }

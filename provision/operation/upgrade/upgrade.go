@@ -1,43 +1,175 @@
 package upgrade
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/versions"
 	"github.com/droverctl/drover/provision/operation"
+	"github.com/droverctl/drover/provision/plan"
 )
 
-// Operation implements `drover upgrade`: it installs the versions that the inventory sets, and also applies
-// the rest of the inventory.
-type Operation struct{}
+// Operation implements `drover upgrade`: it makes the next upgrade on the way to the inventory's versions, and also
+// applies the rest of the inventory.
+type Operation struct {
+	// Back returns to earlier versions. Via are releases of Kubernetes for the minor versions on the way.
+	Back bool
+	Via  []string
+	// All goes on with the next minor version, if several differ.
+	All bool
+	// MaxUnavailable is how many hosts are in a wave: a number, or a percentage of all hosts. The default is 10%.
+	MaxUnavailable intstr.IntOrString
+	// Drain says how nodes are drained for a minor version of Kubernetes or containerd. With NoDrain they are not.
+	Drain   operation.DrainOptions
+	NoDrain bool
+	// OnlyTrial asks the new programs which settings they take, and changes nothing else. SkipTrial does not ask them.
+	OnlyTrial, SkipTrial bool
+}
 
-// Scope returns the hosts that the operation reads and may change: all of them. Upgrades permits version changes.
-func (Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	s := observed.Whole(c)
-	s.Upgrades = true
+func (o Operation) request() versions.Request { return versions.Request{Back: o.Back, Via: o.Via} }
+
+// Scope returns the hosts that the operation reads and may change: all of them.
+func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
+	s, request := observed.Whole(c), o.request()
+	s.Upgrade, s.Workloads = &request, !o.NoDrain && !o.OnlyTrial
 	return s
 }
 
+// upgrading builds the proposal of an upgrade.
+type upgrading struct {
+	Operation
+	in    operation.Input
+	step  versions.Step
+	minor versions.Move   // of step; its Component is empty if only patch releases change
+	last  versions.Record // of the upgrade before, or of this one if an earlier run has begun it
+	p     *operation.Proposal
+	// earlier maps each resource to those that it must wait for.
+	earlier map[plan.ID][]plan.ID
+}
+
 // Plan returns the inventory's desired state, with dependencies that order it as a rolling upgrade.
-func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
-	if err := checkPreconditions(in); err != nil {
+func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
+	u := &upgrading{Operation: o, in: in, last: versions.RecordOf(in.Cluster, in.Observed.Probes), p: &operation.Proposal{}, earlier: map[plan.ID][]plan.ID{}}
+	u.step, _ = versions.NextStep(in.Desired.Declared, in.Observed.Probes, o.request()) // its problems have stopped the command
+	u.minor, u.in.Desired.Held = u.step.Minor(), u.step.Held
+	if err := u.checkPreconditions(); err != nil {
 		return nil, err
 	}
-	wanted, err := in.Desired.All()
+	if o.OnlyTrial {
+		return u.p, u.onlyTrial()
+	}
+	u.explain()
+	if err := u.render(); err != nil {
+		return nil, err
+	}
+	if err := u.inOrder(); err != nil {
+		return nil, err
+	}
+	return u.p, nil
+}
+
+// render sets the wanted resources. No program may be of a later minor version than the API servers, so on the way back
+// those get a plan of their own, after all others.
+func (u *upgrading) render() (err error) {
+	u.p.Continues = u.All && len(u.step.Later) > 0
+	switch {
+	case u.minor.Component != versions.Kubernetes:
+	case !u.Back || !u.othersRunNewer():
+		if err := u.checkKubelets(); err != nil {
+			return err
+		}
+	default:
+		u.in.Desired.Held, u.p.Continues = append(u.in.Desired.Held, versions.APIServer), true
+		u.p.Notes = append(u.p.Notes, "the API servers go back last, with a second plan that follows this one")
+	}
+	if u.p.Wanted, err = u.in.Desired.All(); err != nil {
+		return err
+	}
+	return u.filesWithPrograms()
+}
+
+// othersRunNewer reports whether a program other than the API server has yet to run its earlier minor version on some host.
+func (u *upgrading) othersRunNewer() bool {
+	for _, probe := range u.in.Observed.Probes {
+		for _, program := range versions.Programs(versions.Kubernetes) {
+			has, _ := versions.Installed(probe, program)
+			if program != versions.APIServer && has != "" && (!versions.IsPatch(has, u.minor.To) || versions.Untried(probe, program)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkKubelets refuses API servers that do not work with the kubelet of a node that this run leaves out.
+func (u *upgrading) checkKubelets() error {
+	for _, n := range u.in.Observed.API.Nodes {
+		_, reached := u.in.Observed.Probes[n.Name]
+		if has := strings.TrimPrefix(n.Kubelet, "v"); !reached && has != "" && !versions.WorksWith(has, u.minor.To) {
+			return fmt.Errorf("%s is left out, and its kubelet %s does not work with API servers of %s\n"+
+				"  fix: make it reachable, or `drover node remove %[1]s --unreachable`", n.Name, has, u.minor.To)
+		}
+	}
+	return nil
+}
+
+// filesWithPrograms has the files of a unit written right after its program is switched, and written back with it. Its
+// flags are rendered for one minor version, and the other may not start with them.
+func (u *upgrading) filesWithPrograms() error {
+	if !slices.ContainsFunc(slices.Concat(u.step.Moves, u.last.Moves), versions.Move.Minor) {
+		return nil
+	}
+	kept, probes := u.in.Desired, u.in.Observed.Probes
+	kept.Upgrade = false
+	kept.Installed = func(host, program string) (version, digest string) {
+		version, digest = u.in.Desired.Installed(host, program)
+		return cmp.Or(versions.Previous(probes[host], program), version), digest
+	}
+	before, err := kept.All()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	p := &operation.Proposal{Wanted: wanted}
-	inOrder(p, in)
-	return p, nil
+	former, wanted := before.ByID(), u.p.Wanted.ByID()
+	for i, r := range u.p.Wanted.Resources {
+		unit, ok := r.(resource.Unit)
+		if !ok {
+			continue
+		}
+		name := strings.TrimSuffix(unit.Name, ".service")
+		program := resource.ArtifactID(unit.Host, name)
+		if a, _ := wanted[program].(resource.Artifact); !a.Staged && !versions.Untried(probes[unit.Host], name) {
+			continue
+		}
+		for _, id := range u.p.Wanted.Items[i].Triggers {
+			file, ok := wanted[id].(resource.File)
+			if !ok {
+				continue
+			}
+			u.earlier[id] = append(u.earlier[id], program)
+			if was, ok := former[id].(resource.File); ok && !bytes.Equal(was.Content, file.Content) {
+				unit.FormerFiles = append(unit.FormerFiles, host.File{Path: was.Path, Content: was.Content, FileMeta: host.FileMeta{Mode: was.Mode, Owner: was.Owner}})
+			}
+		}
+		u.p.Wanted.Resources[i] = unit
+	}
+	return nil
 }
 
 // checkPreconditions refuses an upgrade that could stop the cluster or could not finish.
-func checkPreconditions(in operation.Input) error {
+func (u *upgrading) checkPreconditions() error {
+	in := u.in
 	if in.Observed.Phase != identity.Existing {
 		return errors.New("there is no cluster yet: `drover apply` makes it")
 	}
@@ -56,6 +188,10 @@ func checkPreconditions(in operation.Input) error {
 			return nil // skip the etcd check: that master is repaired before any other etcd member is stopped
 		}
 	}
+	// A member that was switched back after its data had taken the new format only runs again with the new version.
+	if begun := (versions.Step{Moves: u.last.Moves}).Minor(); u.minor.Component == versions.Etcd && begun.Component == versions.Etcd && u.etcdIsDown() {
+		return nil
+	}
 	// Each etcd member is stopped in turn, so the quorum must survive without any one of them. Disputed is set if
 	// no quorum has confirmed the member list.
 	err := in.Observed.Etcd.Disputed
@@ -69,4 +205,13 @@ func checkPreconditions(in operation.Input) error {
 			"  fix: `drover status` shows what is wrong, and `drover apply` starts what has stopped", err)
 	}
 	return nil
+}
+
+// etcdIsDown reports whether etcd does not run on a master that this upgrade gives another minor version of it.
+func (u *upgrading) etcdIsDown() bool {
+	return slices.ContainsFunc(u.in.Cluster.KubeMasters, func(m inventory.Host) bool {
+		probe := u.in.Observed.Probes[m.Name]
+		has, _ := versions.Installed(probe, "etcd")
+		return probe.Units[manifests.EtcdUnit].Active != "active" && !versions.IsPatch(has, u.minor.To)
+	})
 }

@@ -48,7 +48,7 @@ func input(t *testing.T) operation.Input {
 	in.Desired.Inputs = desired.Inputs{
 		Cluster: c, Lock: artifact.Lock{Files: map[string]string{}}, Bundle: bundle, CalicoManifest: calico,
 		Releases: desired.Releases{
-			Upgrade:   true,
+			Upgrade: true, Declared: c,
 			Installed: func(_, _ string) (string, string) { return "0.0.1", "" },
 		},
 		Now:        time.Now,
@@ -118,7 +118,7 @@ func TestOrder(t *testing.T) {
 		of(masters, "artifact:kube-apiserver", "unit:kube-apiserver.service"),
 		of(masters, "artifact:kube-controller-manager", "unit:kube-controller-manager.service", "artifact:kube-scheduler", "unit:kube-scheduler.service"),
 	}
-	for _, host := range all {
+	for _, host := range slices.Concat(inventory.Names(in.Cluster.KubeNodes), masters) {
 		steps = append(steps, of([]string{host}, "artifact:runc", "artifact:cni-plugins", "artifact:containerd", "unit:containerd.service"),
 			of([]string{host}, "artifact:kubelet", "unit:kubelet.service"), of([]string{host}, "artifact:kube-proxy", "unit:kube-proxy.service"))
 	}
@@ -160,7 +160,7 @@ func TestWaves(t *testing.T) {
 	for _, test := range []struct {
 		hosts, most int
 		want        []int
-	}{{0, 0, nil}, {3, 0, []int{1, 1, 1}}, {40, 4, []int{1, 2, 4, 4, 4, 4, 4, 4, 4, 4, 4, 1}}, {30, 100, []int{1, 2, 4, 8, 15}}} {
+	}{{0, 0, nil}, {3, 0, []int{1, 1, 1}}, {14, 4, []int{1, 4, 4, 4, 1}}, {30, 100, []int{1, 29}}} {
 		var got []int
 		for _, wave := range waves(make([]string, test.hosts), test.most) {
 			got = append(got, len(wave))

@@ -1,0 +1,32 @@
+package inventory
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/droverctl/drover/inventory/guidetest"
+)
+
+func TestReferenceOfVersions(t *testing.T) {
+	var b strings.Builder
+	b.WriteString("# Supported versions and proven upgrades\n\n" +
+		"drover supports these minor versions. `drover version` lists them too. With others it works as far as\n" +
+		"they behave alike, and an upgrade to one warns of that.\n\n| Component | Minor versions | A new cluster gets |\n|---|---|---|\n")
+	s, d := SupportedVersions(), DefaultVersions()
+	for _, row := range []struct {
+		name, version string
+		minors        []string
+	}{{"kubernetes", d.Kubernetes, s.Kubernetes}, {"etcd", d.Etcd, s.Etcd}, {"containerd", d.Containerd, s.Containerd}, {"calico", d.Calico, s.Calico}} {
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", row.name, strings.Join(row.minors, ", "), row.version)
+	}
+	b.WriteString("\n## Proven in the lab\n\n" +
+		"`make soak PART=minor` makes each of these upgrades and takes it back, on three masters and two nodes.\n" +
+		"Clients behind two simulated BIG-IPs ask all the time, and another writes to the API. No request may\n" +
+		"fail, and no write may be lost. The programs are compiled from their releases' sources.\n\n| Component | From | To |\n|---|---|---|\n")
+	for _, u := range ProvenUpgrades() {
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", u.Component, u.From, u.To)
+	}
+	b.WriteString("\nNo upgrade to another minor version of Calico has been proven.\n\nSee also: [upgrade](upgrade.md)\n")
+	guidetest.Page(t, *update, "reference-versions", b.String())
+}
