@@ -17,6 +17,8 @@
 //	kubelets get serving certificates without a run        TestKubeletsGetServingCertificates
 //	masters renew their certificates without a run         TestMastersRenewTheirCertificates
 //	keys and CAs are rotated under load                    TestKeysAreRotated
+//	minor versions are upgraded and taken back under load  TestMinorUpgrades
+//	an upgrade names what goes, and goes on when killed    TestMinorUpgradeNamesWhatGoesAndGoesOn
 //	snapshots of etcd are taken and delivered by a timer   TestSnapshotsByTheTimer
 //	a backup has the data and the keys, for its recipients TestBackup, TestSnapshotsByTheTimer
 //	a full etcd is reported, read, saved and mended        TestFullEtcd

@@ -36,7 +36,7 @@ func BenchmarkKubeadm(b *testing.B) {
 		c.Must(b, "down")
 		c.up(b)
 		c.prepare(b, images)
-		k := c.byHand(b)
+		k := c.byHand(b, oneLab.Components(b).Artifact(b, "kubelet").Version)
 		fmt.Printf("\n1 master, 1 node by hand with kubeadm, programs and images in place: %s\n%s", k.took().Round(100*time.Millisecond), k.table())
 		fmt.Printf("drover, from bare machines: %s, %.2f times as long\n", s.took.Round(100*time.Millisecond), s.took.Seconds()/k.took().Seconds())
 		drover += s.took
@@ -211,12 +211,12 @@ var joinCommand = regexp.MustCompile(`kubeadm join (?s:[^#]*?)sha256:[0-9a-f]{64
 
 // byHand makes a cluster of prepared machines, the way kubeadm's and Calico's
 // instructions say.
-func (c *cluster) byHand(t testing.TB) *laps {
+func (c *cluster) byHand(t testing.TB, kubernetes string) *laps {
 	t.Helper()
 	master := c.masters()[0]
 	var config strings.Builder
 	err := kubeadmConfig.Execute(&config, map[string]string{
-		"Address": c.address(master), "Kubernetes": oneLab.Components(t).Artifact(t, "kubelet").Version,
+		"Address": c.address(master), "Kubernetes": kubernetes,
 		"Etcd": tag(etcdImage(t)), "CoreDNS": tag(oneLab.Components(t).Image(t, "registry.k8s.io/coredns/coredns").Name),
 	})
 	if err != nil {

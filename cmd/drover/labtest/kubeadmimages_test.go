@@ -25,8 +25,8 @@ import (
 
 // kubeadmImages writes an archive of all images that a cluster of kubeadm's runs:
 // those the lab has, and the control plane's, which are made here because only
-// this comparison wants them.
-func kubeadmImages(t testing.TB, file string) {
+// this comparison wants them. They are made of the lab's Kubernetes, and of each further set.
+func kubeadmImages(t testing.TB, file string, further ...string) {
 	t.Helper()
 	all := map[string]v1.Image{}
 	for _, s := range oneLab.Components(t).Sets {
@@ -34,13 +34,15 @@ func kubeadmImages(t testing.TB, file string) {
 			all[i.Name] = saved(t, i.Dir)
 		}
 	}
-	version := ":v" + oneLab.Components(t).Artifact(t, "kubelet").Version
 	for _, program := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy"} {
 		base := bare(t, "/usr/local/bin")
 		if program == "kube-proxy" { // it calls nft, which this one has
 			base = all[oneLab.Components(t).Image(t, "docker.io/calico/node").Name]
 		}
-		all["registry.k8s.io/"+program+version] = with(t, base, packed(t, oneLab.Components(t).Artifact(t, program).File))
+		for _, set := range append(further, "kubernetes") {
+			a := oneLab.Components(t, set).Artifact(t, program)
+			all["registry.k8s.io/"+program+":v"+a.Version] = with(t, base, packed(t, a.File))
+		}
 	}
 	// The release archive does as a layer.
 	etcd := oneLab.Components(t).Artifact(t, "etcd")
