@@ -82,9 +82,7 @@ func TestFlagsOfAnotherRelease(t *testing.T) {
 	told(t, f, 0, "artifacts", "lock")
 	told(t, f, 65, "apply", "--auto-approve")
 
-	f.Settings = "etcd { version = \"3.6.14\" }\n"
-	f.Add(0)
-	told(t, f, 0, "artifacts", "lock")
+	declare(t, f, "1.37.1", "")
 	told(t, f, 0, "apply", "--auto-approve")
 	f.Settings = flag
 	f.Add(0)
