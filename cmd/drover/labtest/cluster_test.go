@@ -54,8 +54,8 @@ func (c *cluster) up(t testing.TB, flags ...string) {
 		t.Fatal(r)
 	}
 	t.Logf("%d machines up in %s", c.Masters+c.Nodes+c.Routers, r.Took.Round(time.Millisecond))
-	// All labs serve the same releases: one lock file is for all inventories.
-	if _, err := os.Stat(filepath.Join(labkit.WorkDir(), "artifacts.lock.json")); err != nil {
+	// One lock file is for all inventories. It pins images by registry, and each lab has its own.
+	if locked, _ := os.ReadFile(filepath.Join(labkit.WorkDir(), "artifacts.lock.json")); !strings.Contains(string(locked), c.Net+".252:5000/") {
 		if r := c.drover(t, "artifacts", "lock"); r.Code != 0 {
 			t.Fatal(r)
 		}
