@@ -46,6 +46,8 @@ type api struct {
 	webhook  atomic.Pointer[string]       // patches to paths that contain it fail, as with a dead webhook
 	requests atomic.Int64
 	services atomic.Bool // it also has the servicesKinds
+
+	noControllers atomic.Bool // no kube-controller-manager leads
 }
 
 func newAPI(f *Fleet) *api {
@@ -343,6 +345,7 @@ func (a *api) withStatus(k kind, o object) object {
 	var status object
 	switch k.kind {
 	case "Node":
+		o = a.withCordonTaint(o)
 		h := a.fleet.Host(name)
 		if h == nil || !h.joined.Load() && !h.dead.Load() && !h.wiped.Load() { // its kubelet has never reported
 			return o

@@ -148,3 +148,18 @@ func TestNodeWithoutAKubeletIsRemoved(t *testing.T) {
 		t.Errorf("pods: %v", f.Pods())
 	}
 }
+
+// No pod is evicted while no controller manager would take it out of its Services.
+func TestDrainWaitsForAControllerManager(t *testing.T) {
+	t.Parallel()
+	f := settled(t, fleettest.Config{Masters: 1, Nodes: 2})
+	f.Run(fleettest.Pod{Namespace: "web", Name: "web-0", Node: "kube-node-2", Set: "web"})
+	f.StopControllers(true)
+	drain := []string{"node", "drain", "kube-node-2", "--auto-approve", "--timeout", "2s"}
+	says(t, said(t, f, 1, drain...), "no kube-controller-manager has noticed", "--disable-eviction")
+	if f.Pods()["web/web-0"] != "kube-node-2" {
+		t.Errorf("pods: %v", f.Pods())
+	}
+	f.StopControllers(false)
+	said(t, f, 0, drain...)
+}

@@ -254,6 +254,11 @@ func (d Drain) perform(ctx context.Context, w resource.Env, node string, life fu
 			return err
 		}
 	}
+	if len(pods) > 0 && !how.Dead && !how.DisableEviction {
+		if err := d.awaitControllers(ctx, w, node); err != nil {
+			return err
+		}
+	}
 	before, err := api.ReadyReplicas(ctx, node)
 	if err != nil {
 		return err
