@@ -273,7 +273,7 @@ func TestSeveralMinorUpgrades(t *testing.T) {
 	has("3.7.4 2.2.9 1.36.7")
 	says(t, said(t, f, 65, "upgrade", "--back", "--auto-approve"), "has changed nothing yet")
 	declare(t, f, "1.36.7", "etcd { version = \"3.6.16\" }\n")
-	said(t, f, 0, "upgrade", "--back", "--auto-approve")
+	says(t, said(t, f, 0, "upgrade", "--back", "--auto-approve"), "snapshot:etcd-3.6")
 	has("3.6.16 2.2.9 1.36.7")
 	declare(t, f, "1.38.0", laterMinors)
 	says(t, said(t, f, 2, "upgrade", "--auto-approve", "--via=1.37.2", "--detailed-exitcode"), "not tested with kubernetes 1.38")

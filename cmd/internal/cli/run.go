@@ -73,6 +73,7 @@ type runner struct {
 	operation operation.Operation
 	plan      *provision.Plan
 	shown     bool // the current plan was printed
+	complete  bool // all its changes were made
 }
 
 // newRunner returns a runner, which the caller closes. progress may be nil.
@@ -124,6 +125,7 @@ func (r *runner) apply(ctx context.Context) error {
 		return err
 	}
 	if len(r.plan.Pending()) == 0 {
+		r.complete = true
 		return planExitCode(r.plan, false)
 	}
 	r.app.changes = true // from here on, a failure also prints the path of the run's log
@@ -131,6 +133,7 @@ func (r *runner) apply(ctx context.Context) error {
 	result := r.held.Apply(r.plan, progress)
 	progress.Close()
 	r.releaseLock()
+	r.complete = result.Stopped == nil && len(result.Failed()) == 0
 	err := r.report(result)
 	// The run decides the exit code, even if standard output was closed.
 	if code := runExitCode(ctx, r.plan, result.Report, r.detailed); code != nil || quiet(err) {

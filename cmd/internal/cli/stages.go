@@ -37,6 +37,9 @@ func (a *app) operateInStages(c *cobra.Command, cluster *inventory.Cluster, stag
 		if code := (codeError{}); errors.As(err, &code) && code.code == exitChanges {
 			changed, err = err, nil
 		}
+		if r.complete && r.plan.Continues() && len(r.plan.Unreachable) > 0 {
+			err = nil // the next plan looks for these hosts again
+		}
 		if err != nil {
 			return err
 		}

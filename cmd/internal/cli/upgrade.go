@@ -31,20 +31,22 @@ changes one minor version, of etcd, containerd, Calico or Kubernetes, and any pa
 releases; --all goes on with the next. Other commands keep each host's versions and
 report the pending upgrade.
 
-Before anything stops, it installs the new releases beside those in use, asks the new
-programs which of the inventory's flags, gates, plugins and settings they take, looks
-for objects in API versions that go, and takes a snapshot of etcd. Then it switches
-etcd, the API servers, and the controller managers and schedulers, one master at a
-time. The nodes follow: one alone, then in waves. For a minor version of Kubernetes or
-containerd each is drained as by "drover node drain"; otherwise its pods run on.
+Before anything stops, it installs the new releases beside those in use, and takes a
+snapshot of etcd. For a minor version of Kubernetes or etcd, it asks the new programs
+which of the inventory's flags, gates, plugins and settings they take, and looks for
+objects in API versions that go. Then it switches etcd, the API servers, and the
+controller managers and schedulers, one master at a time. The nodes follow: one alone,
+then in waves. For a minor version of Kubernetes or containerd each is drained as by
+"drover node drain"; otherwise its pods run on.
 
 A component that fails with its new release is rolled back, and no further wave is
 started. If the upgrade is interrupted, run it again. --back returns to the versions
 from before it, and restores nothing. Other differences from the inventory are applied
 too.
 
-Like apply, it shows its plan and asks. It refuses while a master is unreachable or etcd
-cannot spare a member. Unreachable nodes are skipped, and the next run upgrades them.`,
+Like apply, it shows its plan and asks. With --all, the answer covers the later plans too.
+It refuses while a master is unreachable or etcd cannot spare a member. Unreachable nodes
+are skipped, and the next run upgrades them.`,
 		Example: `  drover upgrade --trial
   drover upgrade --max-unavailable 5
   drover upgrade --back`,
@@ -72,9 +74,9 @@ cannot spare a member. Unreachable nodes are skipped, and the next run upgrades 
 	flags.BoolVar(&o.Back, "back", false, "return to the versions from before the last upgrade, or to earlier ones in the inventory")
 	flags.BoolVar(&o.All, "all", false, "make all minor upgrades that wait, one after the other")
 	flags.Var((*viaFlag)(&o.Via), "via", "`releases` of Kubernetes for the minor versions on the way; implies --all")
-	flags.Var(limitFlag{&o.MaxUnavailable}, "max-unavailable", "how many `nodes` a wave has: a number or a percentage")
+	flags.Var(limitFlag{&o.MaxUnavailable}, "max-unavailable", "how many `nodes` may be out of service at once: a number or a percentage")
 	flags.BoolVar(&o.OnlyTrial, "trial", false, "only find out what does not survive the next minor version")
-	flags.BoolVar(&o.SkipTrial, "skip-trial", false, "do not find that out")
+	flags.BoolVar(&o.SkipTrial, "skip-trial", false, "do not ask the new programs which settings they take")
 	flags.BoolVar(&o.NoDrain, "no-drain", false, "leave pods on their nodes, also for a minor version")
 	flags.BoolVar(&withoutRoom, "without-room", false, "drain nodes even if their pods would not fit elsewhere")
 	flags.BoolVar(&run.readOnly, "dry-run", false, "only show the plan")

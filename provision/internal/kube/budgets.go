@@ -2,6 +2,7 @@ package kube
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -43,6 +44,17 @@ func (l Load) Blocked(gone ...string) []string {
 		}
 	}
 	return out
+}
+
+// WithoutBudget lists the pods that a drain of the nodes in gone evicts and that no PodDisruptionBudget covers.
+func (l Load) WithoutBudget(gone ...string) []corev1.Pod {
+	pods := l.Evicted(gone...)
+	for _, b := range l.Budgets {
+		if selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector); err == nil {
+			pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return p.Namespace == b.Namespace && selector.Matches(labels.Set(p.Labels)) })
+		}
+	}
+	return pods
 }
 
 // budgetApplies reports whether a budget applies to the eviction of a pod that it covers. It does not apply

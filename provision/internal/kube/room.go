@@ -50,6 +50,17 @@ func (l Load) Serves(gone ...string) bool {
 	})
 }
 
+// AfterUpgrade returns the load as it is when an upgrade has uncordoned the nodes that it has cordoned.
+func (l Load) AfterUpgrade() Load {
+	l.Nodes = slices.Clone(l.Nodes)
+	for i := range l.Nodes {
+		if n := &l.Nodes[i]; cordonedFor(n) == Upgrade {
+			n.Spec.Unschedulable, n.Spec.Taints = false, slices.DeleteFunc(slices.Clone(n.Spec.Taints), isCordonTaint)
+		}
+	}
+	return l
+}
+
 // Evicted lists the pods that a drain of these nodes evicts.
 func (l Load) Evicted(gone ...string) []corev1.Pod {
 	var out []corev1.Pod

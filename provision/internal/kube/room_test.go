@@ -153,6 +153,10 @@ func TestBlockedForGood(t *testing.T) {
 			t.Errorf("%s: %q", what, got)
 		}
 	}
+	bare := Load{Pods: append([]corev1.Pod{runs("a", "bare", "0", "0")}, l.Pods...), Budgets: l.Budgets}
+	if got := bare.WithoutBudget("a", "b"); len(got) != 1 || got[0].Name != "bare" {
+		t.Errorf("without a budget: %v", got)
+	}
 	// Budgets do not apply to pending pods nor, with AlwaysAllow, to pods that are not ready.
 	strict := budget("b", policyv1.PodDisruptionBudgetStatus{ExpectedPods: 2, CurrentHealthy: 1, DesiredHealthy: 2})
 	always := policyv1.AlwaysAllow

@@ -43,8 +43,7 @@ func (r Record) With(s Step) Record {
 	maps.Copy(next.Newest, r.Newest)
 	goesOn := r.Back == s.Back
 	for _, m := range s.Moves {
-		begun, _ := Step{Moves: r.Moves}.Move(m.Component)
-		goesOn = goesOn && begun.To == m.To
+		goesOn = goesOn && r.has(m, s.Back)
 		for _, v := range []string{m.From, m.To} {
 			if Compare(v, next.Newest[m.Component]) > 0 {
 				next.Newest[m.Component] = v
@@ -55,6 +54,12 @@ func (r Record) With(s Step) Record {
 		return r
 	}
 	return next
+}
+
+// has reports whether a move, in that direction, goes on with r's upgrade.
+func (r Record) has(m Move, back bool) bool {
+	begun, _ := Step{Moves: r.Moves}.Move(m.Component)
+	return r.Back == back && begun.To == m.To
 }
 
 // Text returns the content of the file.

@@ -29,12 +29,13 @@ func (m Move) Minor() bool { return slices.Contains(order(), m.Component) && !Is
 func (m Move) String() string { return fmt.Sprintf("%s %s → %s", m.Component, m.From, m.To) }
 
 // order returns the order of minor upgrades. Kubernetes is last, because a new one may need newer versions of the others.
+// The way back has the reverse order.
 func order() []string { return []string{Etcd, Containerd, Calico, Kubernetes} }
 
 // Step is what one upgrade changes: at most one minor version, and any patch releases.
 type Step struct {
 	Back  bool
-	Begun bool // some programs have been switched already
+	Begun bool // an earlier run of this upgrade has switched some programs
 	Moves []Move
 	Later []Move // the minor versions that are left to further upgrades, in their order
 	// Held are the programs of which each host keeps its version.
@@ -103,10 +104,14 @@ func NextStep(c *inventory.Cluster, seen map[string]facts.Snapshot, r Request) (
 		begun[part.name] = !IsPatch(s.running[0], s.newest()) || part.programs == nil && slices.Contains(record.Moves, move)
 	}
 	rank := func(m Move) int {
-		if begun[m.Component] {
+		switch at := slices.Index(order(), m.Component); {
+		case begun[m.Component]:
 			return -1
+		case r.Back:
+			return len(order()) - at
+		default:
+			return at
 		}
-		return slices.Index(order(), m.Component)
 	}
 	slices.SortStableFunc(minors, func(a, b Move) int { return cmp.Compare(rank(a), rank(b)) })
 	if len(minors) > 0 {
@@ -114,8 +119,10 @@ func NextStep(c *inventory.Cluster, seen map[string]facts.Snapshot, r Request) (
 	}
 	for i, part := range parts {
 		mixed := len(states[i].running) > 1
-		if _, moves := step.Move(part.name); moves {
-			step.Begun = step.Begun || mixed
+		if move, moves := step.Move(part.name); moves {
+			// Versions also differ if a host has missed an earlier upgrade. A minor version decides alone.
+			decides := move == step.Minor() || step.Minor().Component == ""
+			step.Begun = step.Begun || decides && (mixed || part.programs == nil) && record.has(move, r.Back)
 		} else if mixed || states[i].has != states[i].target {
 			step.Held = append(step.Held, part.programs...)
 		}

@@ -51,6 +51,7 @@ func TestNextStep(t *testing.T) {
 		"back halfway":              {"1.37.2 3.6.16 2.2.9 3.30.1", old + " kube-apiserver=1.37.2", old, down, back, "kubernetes 1.37.2 → 1.36.7; "},
 		"back twice is back once":   {"1.37.2 3.6.16 2.2.9 3.30.1", old, old, down, back, "; "},
 		"back by the inventory":     {"1.37.2 3.6.16 2.2.9 3.30.1", upgraded, upgraded, up, back, "etcd 3.7.4 → 3.6.16; "},
+		"back in reverse order":     {"1.36.7 3.6.16 2.2.9 3.30.1", upgraded, upgraded, up, back, "kubernetes 1.37.2 → 1.36.7; etcd 3.7.4 → 3.6.16"},
 		"back without a record":     {"1.37.2 3.7.4 2.2.9 3.30.1", upgraded, upgraded, Record{}, back, "know of no upgrade"},
 		"back by two":               {"1.35.4 3.7.4 2.2.9 3.30.1", upgraded, upgraded, Record{}, back, "may not read what 1.37.2 has written"},
 		"back by one, and by one":   {"1.35.4 3.6.16 2.2.9 3.30.1", old, old, down, back, "may not read what 1.37.2 has written"},
@@ -63,6 +64,29 @@ func TestNextStep(t *testing.T) {
 		got := List(step.Moves) + "; " + List(step.Later)
 		if problems != nil && !strings.Contains(problems.Error(), test.want) || problems == nil && got != test.want {
 			t.Errorf("%s: %q, %v", name, got, problems)
+		}
+	}
+}
+
+// A host that has missed an earlier upgrade does not make the next one look begun: that would skip its checks.
+func TestBegun(t *testing.T) {
+	patched := Record{}.With(Step{Moves: []Move{{Kubernetes, "1.36.6", "1.36.7"}, {"runc", "1.0.0", "1.0.1"}}})
+	up := patched.With(Step{Moves: []Move{{Kubernetes, "1.36.7", "1.37.2"}}})
+	for name, test := range map[string]struct {
+		master, node string
+		last         Record
+		want         bool
+	}{
+		"a straggler":           {"kubelet=1.36.7", "kubelet=1.36.6", patched, false},
+		"a straggler with runc": {"kubelet=1.36.7 runc=1.0.1", "kubelet=1.36.7 runc=1.0.0", patched, false},
+		"only recorded":         {"kubelet=1.36.7", "kubelet=1.36.7", up, false},
+		"switched":              {"kubelet=1.36.7 kube-apiserver=1.37.2", "kubelet=1.36.7", up, true},
+	} {
+		c := load(t, "runc { version = \"1.0.1\" }\n")
+		c.Kubernetes, c.Where.Attrs["kubernetes"] = "1.37.2", c.Where.Block
+		step, problems := NextStep(c, map[string]facts.Snapshot{"m1": member(test.master, test.last), "n1": member(test.node, Record{})}, Request{})
+		if problems != nil || step.Begun != test.want {
+			t.Errorf("%s: %+v, %v", name, step, problems)
 		}
 	}
 }

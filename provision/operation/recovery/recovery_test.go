@@ -97,7 +97,8 @@ func TestRefusals(t *testing.T) {
 		}, "add --survivor m2"},
 		{from("test", "3.6.0"), "eee", nil, `the backup is of the cluster "test"`},
 		{from("prod", "3.7.0"), "eee", nil, "made by etcd 3.7, and m1 would run etcd 3.6.16"},
-		{from("prod", "3.6.0"), "eee", func(s *observed.State) {
+		{from("prod", "3.4.0"), "eee", nil, "made by etcd 3.4"},
+		{from("prod", "3.5.0"), "eee", func(s *observed.State) { // the minor version before is accepted, as in an upgrade
 			s.Probes["m1"] = facts.Snapshot{Files: map[string]facts.File{trust.Files()[1].Path: {SHA256: "sha256:newer"}}}
 		}, "a key is never overwritten"},
 	} {

@@ -156,7 +156,9 @@ func (r *recovering) checkBackup() error {
 	case file.Manifest.Cluster != r.in.Cluster.Name || file.Manifest.UID != state.UID:
 		return fmt.Errorf("the backup is of the cluster %q (%s), not of %q (%s)", file.Manifest.Cluster, file.Manifest.UID, r.in.Cluster.Name, state.UID)
 	case stored != "" && !versions.IsPatch(stored, runs) && !versions.IsNextMinor(stored, runs): // as in an upgrade
-		return fmt.Errorf("the backup was made by etcd %s, and %s would run etcd %s\n  fix: write a version of %[1]s into the inventory's etcd block", versions.Minor(stored), r.survivor.Name, runs)
+		return fmt.Errorf("the backup was made by etcd %s, and %s would run etcd %s\n"+
+			"  fix: use a backup that etcd %s has made; for masters that are installed anew, write a version of %[1]s into the inventory's etcd block",
+			versions.Minor(stored), r.survivor.Name, runs, versions.Minor(runs))
 	}
 	for _, f := range trust.Files() {
 		if have := state.Probes[r.survivor.Name].Files[f.Path].SHA256; have != "" && have != file.Keys.Digest(f.Path) {

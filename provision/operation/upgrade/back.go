@@ -39,6 +39,9 @@ func (u *upgrading) explain() {
 	switch {
 	case u.Back:
 		note("nothing is restored, so all writes stay. %s", u.backup())
+		if minor.Component == versions.Etcd {
+			note("etcd %s starts with no snapshot that %s has taken so far, so another is taken once the data have its format", versions.Minor(minor.To), versions.Minor(minor.From))
+		}
 	case minor.Component == versions.Calico:
 		note("the way back: there is none from the moment that Calico's objects change, which is right after the snapshot")
 	case minor.Component == versions.Etcd:
@@ -62,7 +65,7 @@ func (u *upgrading) backup() string {
 	}
 	age := max(0, u.in.Desired.Now().Sub(kept.Taken)).Round(time.Second)
 	return fmt.Sprintf("The snapshot from before the last upgrade is %s:%s, %s old. If etcd's data are damaged, "+
-		"`drover backup --before-upgrade --out FILE` and `drover etcd recover --from FILE --survivor %[1]s` restore it", kept.Host, kept.Path, age)
+		"`drover backup --before-upgrade --out FILE --recipients-file KEY.pub` and `drover etcd recover --from FILE --identity KEY --survivor %[1]s` restore it", kept.Host, kept.Path, age)
 }
 
 // secure adds the snapshot of etcd and then the masters' record of the upgrade, after the steps in last. It returns what
@@ -71,11 +74,7 @@ func (u *upgrading) secure(last []plan.ID) []plan.ID {
 	if len(u.step.Moves) == 0 {
 		return last
 	}
-	members := u.in.Observed.Etcd.Status.Members
-	// If no member answers, an earlier run has stopped etcd, after its own snapshot. Otherwise the preconditions refuse.
-	if i := slices.IndexFunc(members, func(m etcd.MemberStatus) bool { return m.Answers() && u.isMaster(m.Name) }); i >= 0 {
-		last = u.add(last, u.snapshot(members[i].Name, !u.step.Begun && !u.Back))
-	}
+	last = u.add(last, u.snapshot("etcd", !u.step.Begun && !u.Back)...)
 	record := u.last.With(u.step)
 	var files []resource.Resource
 	for _, m := range u.in.Cluster.KubeMasters {
@@ -88,9 +87,16 @@ func (u *upgrading) isMaster(name string) bool {
 	return slices.Contains(inventory.Names(u.in.Cluster.KubeMasters), name)
 }
 
-// snapshot returns the step that takes a snapshot on a master. With keep, it stays until the next upgrade.
-func (u *upgrading) snapshot(master string, keep bool) resource.Step {
-	return resource.Once(plan.NewID(master, "snapshot", "etcd"), nil, plan.State{"taken": "now"}, nil, func(ctx context.Context, w resource.Env) error {
+// snapshot returns the step that takes a snapshot on a master. With keep, it stays until the next upgrade. There is no
+// step if no member answers: an earlier run has then stopped etcd, after its own snapshot. Otherwise the preconditions refuse.
+func (u *upgrading) snapshot(name string, keep bool) []resource.Resource {
+	members := u.in.Observed.Etcd.Status.Members
+	i := slices.IndexFunc(members, func(m etcd.MemberStatus) bool { return m.Answers() && u.isMaster(m.Name) })
+	if i < 0 {
+		return nil
+	}
+	master := members[i].Name
+	return []resource.Resource{resource.Once(plan.NewID(master, "snapshot", name), nil, plan.State{"taken": "now"}, nil, func(ctx context.Context, w resource.Env) error {
 		h, err := w.Host(master)
 		if err != nil {
 			return err
@@ -100,7 +106,7 @@ func (u *upgrading) snapshot(master string, keep bool) resource.Step {
 			return err
 		}
 		return snapshot.KeepBeforeUpgrade(ctx, h, taken)
-	})
+	})}
 }
 
 // downgrade returns the step that has etcd write the format of its earlier minor version, before the first member goes

@@ -80,7 +80,10 @@ func (u *upgrading) inOrder() error {
 		u.after(last, parts.objects...)
 	}
 	enable, cancel := u.downgrade()
-	last = u.after(u.add(last, enable...), parts.units[manifests.EtcdUnit]...)
+	if last = u.add(last, enable...); len(enable) > 0 { // the earlier version starts with no snapshot from before this
+		last = u.add(last, u.snapshot("etcd-"+versions.Minor(u.minor.To), false)...)
+	}
+	last = u.after(last, parts.units[manifests.EtcdUnit]...)
 	last = u.after(u.add(last, cancel...), parts.units[manifests.APIServerUnit]...)
 	last = u.after(last, slices.Concat(parts.units[manifests.ControllerManagerUnit], parts.units[manifests.SchedulerUnit])...)
 	if last, err = u.inWaves(parts, first, then, last); err != nil {

@@ -84,13 +84,13 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 // those get a plan of their own, after all others.
 func (u *upgrading) render() (err error) {
 	u.p.Continues = u.All && len(u.step.Later) > 0
-	switch {
-	case u.minor.Component != versions.Kubernetes:
-	case !u.Back || !u.othersRunNewer():
+	kubernetes := u.minor.Component == versions.Kubernetes
+	if kubernetes {
 		if err := u.checkKubelets(); err != nil {
 			return err
 		}
-	default:
+	}
+	if kubernetes && u.Back && u.othersRunNewer() {
 		u.in.Desired.Held, u.p.Continues = append(u.in.Desired.Held, versions.APIServer), true
 		u.p.Notes = append(u.p.Notes, "the API servers go back last, with a second plan that follows this one")
 	}
@@ -183,10 +183,8 @@ func (u *upgrading) checkPreconditions() error {
 			return fmt.Errorf("%s is not part of the cluster yet: run `drover apply` first, then upgrade", h.Name)
 		}
 	}
-	for _, m := range in.Cluster.KubeMasters {
-		if versions.Interrupted(in.Cluster, in.Observed.Probes[m.Name]) {
-			return nil // skip the etcd check: that master is repaired before any other etcd member is stopped
-		}
+	if u.interrupted() {
+		return nil // skip the etcd check: that master is repaired before any other etcd member is stopped
 	}
 	// A member that was switched back after its data had taken the new format only runs again with the new version.
 	if begun := (versions.Step{Moves: u.last.Moves}).Minor(); u.minor.Component == versions.Etcd && begun.Component == versions.Etcd && u.etcdIsDown() {
@@ -205,6 +203,13 @@ func (u *upgrading) checkPreconditions() error {
 			"  fix: `drover status` shows what is wrong, and `drover apply` starts what has stopped", err)
 	}
 	return nil
+}
+
+// interrupted reports whether an earlier run has switched a program on a master, and has not seen it run.
+func (u *upgrading) interrupted() bool {
+	return slices.ContainsFunc(u.in.Cluster.KubeMasters, func(m inventory.Host) bool {
+		return versions.Interrupted(u.in.Cluster, u.in.Observed.Probes[m.Name])
+	})
 }
 
 // etcdIsDown reports whether etcd does not run on a master that this upgrade gives another minor version of it.

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/intstr"
+
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/calico/calicotest"
@@ -153,6 +155,16 @@ func TestOrderOfHosts(t *testing.T) {
 	}
 	if len(p.Warnings) != 1 || p.Warnings[0] != "kube-master-2 is not Ready: sick: it is upgraded last" {
 		t.Errorf("%q", p.Warnings)
+	}
+}
+
+// Nodes that are down already count against --max-unavailable.
+func TestWavesCountNodesThatAreDown(t *testing.T) {
+	in := input(t)
+	in.Observed.API.Nodes[0].Trouble = "is not Ready: sick"
+	p, err := Operation{MaxUnavailable: intstr.FromInt(3)}.Plan(in)
+	if err != nil || !strings.Contains(strings.Join(p.Notes, "\n"), "of at most 2;") {
+		t.Errorf("%q, %v", p.Notes, err)
 	}
 }
 

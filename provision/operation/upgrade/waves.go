@@ -9,7 +9,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/desired"
@@ -59,6 +58,16 @@ func (u *upgrading) split(parts parts) (first, then, notReady []string) {
 	return first, append(then, masters...), notReady
 }
 
+// down returns how many nodes are not Ready, besides those that this upgrade has cordoned.
+func (u *upgrading) down() (n int) {
+	for _, node := range u.in.Observed.API.Nodes {
+		if node.Trouble != "" && node.CordonedFor != kube.Upgrade {
+			n++
+		}
+	}
+	return n
+}
+
 // waves splits hosts into groups that are upgraded one after the other: one host, the canary, and then most at a time.
 func waves(hosts []string, most int) [][]string {
 	if len(hosts) == 0 {
@@ -75,6 +84,7 @@ func (u *upgrading) inWaves(parts parts, first, then []string, last []plan.ID) (
 	if err != nil {
 		return nil, fmt.Errorf("--max-unavailable: %w", err)
 	}
+	most = max(1, most-u.down())  // those are unavailable too
 	var steps []resource.Resource // added at once, because each addition copies the set
 	var drained [][]string
 	all := waves(then, most)
@@ -115,7 +125,7 @@ func (u *upgrading) inWaves(parts parts, first, then []string, last []plan.ID) (
 	if len(all) > 0 {
 		how := map[bool]string{true: "drained and upgraded", false: "upgraded without a drain"}[len(drained) > 0]
 		u.p.Notes = append(u.p.Notes, fmt.Sprintf("nodes are %s in %s of at most %d; %s is the first, alone",
-			how, listing.Count(len(all), "wave"), max(1, most), then[0]))
+			how, listing.Count(len(all), "wave"), most, then[0]))
 	}
 	return last, u.checkDrains(drained)
 }
@@ -139,7 +149,8 @@ func (u *upgrading) unqueue(hosts []string) {
 // pods keep the shim of the containerd that started them.
 func (u *upgrading) drains(parts parts, host string) bool {
 	program := map[string]string{versions.Kubernetes: "kubelet", versions.Containerd: "containerd"}[u.minor.Component]
-	return !u.NoDrain && parts.gets(host, program)
+	has, _ := versions.Installed(u.in.Observed.Probes[host], program)
+	return !u.NoDrain && parts.gets(host, program) && !versions.IsPatch(has, u.minor.To)
 }
 
 // checkDrains adds what is known to stop the drains of the waves, with the pods where they are now.
@@ -148,25 +159,30 @@ func (u *upgrading) checkDrains(waves [][]string) error {
 	if len(waves) == 0 {
 		return nil
 	}
-	if api.LoadErr != nil && slices.ContainsFunc(u.in.Cluster.KubeMasters, func(m inventory.Host) bool { return versions.Interrupted(u.in.Cluster, u.in.Observed.Probes[m.Name]) }) {
+	if api.LoadErr != nil && u.interrupted() {
 		return nil // the upgrade itself has stopped the API. Each drain checks its pods again.
 	}
 	if api.LoadErr != nil {
 		return fmt.Errorf("it is not known whether the nodes can be drained: %w", api.LoadErr)
 	}
-	u.p.Problems = append(u.p.Problems, u.Drain.Check(api.Load, slices.Concat(waves...)...)...)
+	load, all := api.Load.AfterUpgrade(), slices.Concat(waves...)
+	u.p.Problems = append(u.p.Problems, u.Drain.Check(load, all...)...)
 	for _, wave := range waves {
-		if pods := api.Load.WithoutRoom(wave...); len(pods) > 0 && u.Drain.Settle {
+		if pods := load.WithoutRoom(wave...); len(pods) > 0 && u.Drain.Settle {
 			u.p.Problems = append(u.p.Problems, diag.Problem{
 				Summary: fmt.Sprintf("there is no room for these pods while drover drains %s: %s", listing.Short(wave, 3), listing.Short(pods, 3)),
 				Fix:     "add a node or lower --max-unavailable; with --no-drain, the pods stay where they are", Override: "--without-room",
 			})
 			break
 		}
-		for _, service := range api.Balancing.Losing(api.Load.Evicted(wave...)) {
-			u.p.Warnings = append(u.p.Warnings, fmt.Sprintf("all ready pods of the Service %s are on %s, and are evicted together unless a disruption budget forbids it",
-				service, listing.Short(wave, 3)))
-		}
+	}
+	// Where the pods are now says little: one wave may move them all to the nodes of the next.
+	var services []string
+	for _, service := range api.Balancing.Losing(load.WithoutBudget(all...)) {
+		services = append(services, service.String())
+	}
+	if len(services) > 0 {
+		u.p.Warnings = append(u.p.Warnings, "a wave may evict all pods of these Services at once, because they have no PodDisruptionBudget: "+listing.Short(services, 5))
 	}
 	return nil
 }

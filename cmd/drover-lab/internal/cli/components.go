@@ -31,8 +31,9 @@ func (a *app) componentsBuild() *cobra.Command {
 		Short: "Build components from their pinned sources into the cache",
 		Long: `build compiles Kubernetes, etcd, containerd, runc, the CNI plugins, CoreDNS and
 Calico from pinned tool modules, and assembles the images, into the cache. What
-the cache has already is not built again. The sets next-kubernetes and next-etcd,
-the next patch releases, are built only when they are named.`,
+the cache has already is not built again. The sets next-kubernetes and next-etcd
+(the next patch releases) and minor-kubernetes, minor-etcd and minor-containerd (the
+neighbouring minor versions) are built only when they are named.`,
 		RunE: func(c *cobra.Command, given []string) error {
 			labs := a.labs()
 			o := components.Options{Only: given, Progress: labs.ShowProgress}
