@@ -27,8 +27,6 @@ func TestReferenceOfVersions(t *testing.T) {
 	for _, u := range ProvenUpgrades() {
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", u.Component, u.From, u.To)
 	}
-	b.WriteString("\nThe proof is not complete. All three upgrades have ended well and lost no write, but in that run some\n" +
-		"requests failed, on a machine that was overloaded. The way back has only been run without load, and\n" +
-		"not for containerd. No upgrade to another minor version of Calico has been run.\n\nSee also: [upgrade](upgrade.md)\n")
+	b.WriteString("\nNo upgrade to another minor version of Calico has been run.\n\nSee also: [upgrade](upgrade.md)\n")
 	guidetest.Page(t, *update, "reference-versions", b.String())
 }
