@@ -58,9 +58,9 @@ func (u *upgrading) split(parts parts) (first, then, notReady []string) {
 	return first, append(then, masters...), notReady
 }
 
-// down returns how many nodes are not Ready, besides those that this upgrade has cordoned.
-func (u *upgrading) down() (n int) {
-	for _, node := range u.in.Observed.API.Nodes {
+// down returns how many nodes are not Ready, besides those that an upgrade has cordoned.
+func down(nodes []kube.NodeState) (n int) {
+	for _, node := range nodes {
 		if node.Trouble != "" && node.CordonedFor != kube.Upgrade {
 			n++
 		}
@@ -84,8 +84,8 @@ func (u *upgrading) inWaves(parts parts, first, then []string, last []plan.ID) (
 	if err != nil {
 		return nil, fmt.Errorf("--max-unavailable: %w", err)
 	}
-	most = max(1, most-u.down())  // those are unavailable too
-	var steps []resource.Resource // added at once, because each addition copies the set
+	most = max(1, most-down(u.in.Observed.API.Nodes)) // those are unavailable too
+	var steps []resource.Resource                     // added at once, because each addition copies the set
 	var drained [][]string
 	all := waves(then, most)
 	for n, hosts := range slices.Concat([][]string{first}, all) {
@@ -159,7 +159,7 @@ func (u *upgrading) checkDrains(waves [][]string) error {
 	if len(waves) == 0 {
 		return nil
 	}
-	if api.LoadErr != nil && u.interrupted() {
+	if api.LoadErr != nil && interrupted(u.in) {
 		return nil // the upgrade itself has stopped the API. Each drain checks its pods again.
 	}
 	if api.LoadErr != nil {
