@@ -241,9 +241,9 @@ func (w *writer) loop() {
 
 // forwardedInVain tells whether etcd may have lost a write: a leader that hands on its
 // lead drops what other members forward to it at that moment, and they tell it after
-// seven seconds.
+// seven seconds. They blame the former leader if the write began before they knew the new one.
 func forwardedInVain(err error) bool {
-	return err != nil && strings.HasSuffix(err.Error(), "etcdserver: request timed out")
+	return err != nil && strings.HasSuffix(strings.TrimSuffix(err.Error(), ", possibly due to previous leader failure"), "etcdserver: request timed out")
 }
 
 // stop ends the writing and tells how it went.
