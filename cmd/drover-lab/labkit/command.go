@@ -43,7 +43,7 @@ const Limit = 50 * time.Minute
 // Command returns an unstarted command that uses the test suite's working and temporary directories.
 func Command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Env = append(os.Environ(), "TMPDIR="+TempDir())
+	cmd.Env = append(os.Environ(), "TMPDIR="+TempDir(), "XDG_STATE_HOME="+WorkDir()) // the latter for drover's logs
 	cmd.Dir = WorkDir()
 	cmd.WaitDelay = 5 * time.Second
 	return cmd
