@@ -21,7 +21,6 @@ type cluster struct {
 	shape
 	kubectlPath string
 	booted      time.Duration // how long the first apply took
-	kinds       []string      // that the API lists
 	open        bool          // root is let in
 }
 

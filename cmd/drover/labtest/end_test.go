@@ -89,17 +89,13 @@ func (c *cluster) anywhere(text string) string {
 
 func (c *cluster) endOfAPI(t *testing.T) []string {
 	t.Helper()
-	kinds := slices.DeleteFunc(strings.Fields(c.kubectl(t, "api-resources", "--verbs=list", "-o", "name")), func(kind string) bool {
-		return slices.Contains(restless, kind) || slices.Contains(transient, kind)
-	})
-	var all struct{ Items []map[string]any }
-	c.get(t, &all, "-A", strings.Join(kinds, ","))
+	all, err := c.allObjects(t.Context(), slices.Concat(restless, transient))
+	if err != nil {
+		t.Fatal(err)
+	}
 	var lines []string
-	for _, o := range all.Items {
-		text, err := json.Marshal(o)
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, text := range all {
+		var o map[string]any
 		var key object
 		if err := json.Unmarshal([]byte(c.anywhere(string(text))), &o); err != nil {
 			t.Fatal(err)

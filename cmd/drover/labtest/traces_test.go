@@ -83,25 +83,16 @@ var restless = []string{"leases.coordination.k8s.io", "events", "events.events.k
 // allTraces looks at the hosts and at everything in the API.
 func (c *cluster) allTraces(t *testing.T) traces {
 	t.Helper()
-	if len(c.kinds) == 0 {
-		c.kinds = slices.DeleteFunc(strings.Fields(c.kubectl(t, "api-resources", "--verbs=list", "-o", "name")), func(kind string) bool {
-			return slices.Contains(restless, kind)
-		})
-	}
 	var tr traces
 	var wg sync.WaitGroup
 	wg.Go(func() { tr = c.hostTraces(t, c.hosts()...) })
-	r, err := labkit.Execute(labkit.Command(t.Context(), c.kubectlPath, c.kubectlArgs("get", "-o", "json", "-A", strings.Join(c.kinds, ","))...))
+	all, err := c.allObjects(t.Context(), restless)
 	wg.Wait()
-	if err != nil || r.Code != 0 {
-		t.Fatal(r, err)
-	}
-	var all struct{ Items []json.RawMessage }
-	if err := json.Unmarshal([]byte(r.Stdout), &all); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
 	tr.api = map[string]string{}
-	for _, raw := range all.Items {
+	for _, raw := range all {
 		key, version, err := trace(raw)
 		if err != nil {
 			t.Fatal(err)
