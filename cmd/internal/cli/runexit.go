@@ -32,6 +32,11 @@ func planExitCode(p *provision.Plan, detailed bool) error {
 	if len(p.Unreachable) > 0 {
 		return unreachableExitCode(p.Unreachable)
 	}
+	return changesExitCode(p, detailed)
+}
+
+// changesExitCode returns exitChanges if the plan has changes and that was asked for, and otherwise nil.
+func changesExitCode(p *provision.Plan, detailed bool) error {
 	if detailed && len(p.Pending()) > 0 {
 		return codeError{code: exitChanges}
 	}

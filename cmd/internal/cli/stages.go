@@ -33,12 +33,12 @@ func (a *app) operateInStages(c *cobra.Command, cluster *inventory.Cluster, stag
 		}
 		err = r.apply(c.Context())
 		r.close()
+		if r.complete && r.plan.Continues() && len(r.plan.Unreachable) > 0 {
+			err = changesExitCode(r.plan, r.detailed) // the next plan looks for these hosts again
+		}
 		// With --detailed-exitcode, a successful stage returns exitChanges.
 		if code := (codeError{}); errors.As(err, &code) && code.code == exitChanges {
 			changed, err = err, nil
-		}
-		if r.complete && r.plan.Continues() && len(r.plan.Unreachable) > 0 {
-			err = nil // the next plan looks for these hosts again
 		}
 		if err != nil {
 			return err
