@@ -252,6 +252,8 @@ func (a *api) answer(r *http.Request, body []byte) (int, any) {
 	manager, applied := r.URL.Query().Get("fieldManager"), strings.HasPrefix(r.Header.Get("Content-Type"), "application/apply-patch")
 	if spec, _ := given["spec"].(object); k == nodes && slices.Contains(slices.Collect(maps.Keys(spec)), "unschedulable") {
 		meta["managedFields"] = cordonOwners(meta["managedFields"], manager, applied, spec["unschedulable"] == true)
+	} else if applied && k.kind == "CustomResourceDefinition" {
+		meta["managedFields"] = managedWhole(manager, given)
 	} else if applied {
 		meta["managedFields"] = managed(manager, metadata(given)["labels"])
 	}
@@ -307,16 +309,6 @@ func merged(under, over object) object {
 		out[key] = value
 	}
 	return out
-}
-
-// managed returns managedFields. Ownership is simulated only for labels.
-func managed(manager string, labels any) []any {
-	fields := object{}
-	own, _ := labels.(object)
-	for name := range own {
-		fields["f:"+name] = object{}
-	}
-	return []any{object{"manager": manager, "operation": "Apply", "fieldsType": "FieldsV1", "fieldsV1": object{"f:metadata": object{"f:labels": fields}}}}
 }
 
 func failure(code int, reason, message string) (int, any) {

@@ -42,7 +42,7 @@ type Observation struct {
 // maxParallel is how many objects are read in parallel.
 const maxParallel = 32
 
-// Observe compares objects with the wanted ones. It uses a dry-run apply and changes nothing.
+// Observe compares objects with the wanted ones. It changes nothing: if in doubt, it uses a dry-run apply.
 func (c *Client) Observe(ctx context.Context, objs []*unstructured.Unstructured) map[Key]Observation {
 	var (
 		since = time.Now()
@@ -96,7 +96,7 @@ func unknown(key Key, err error) Observation {
 	return Observation{Err: redactSecret(key, err)}
 }
 
-// compareOnce compares an object once. This takes two requests. A write between them, for example by a
+// compareOnce compares an object once. This may take two requests. A write between them, for example by a
 // controller, looks like a difference; written reports it.
 func compareOnce(ctx context.Context, target dynamic.ResourceInterface, obj *unstructured.Unstructured) (_ Observation, written bool) {
 	key := KeyOf(obj)
@@ -106,6 +106,8 @@ func compareOnce(ctx context.Context, target dynamic.ResourceInterface, obj *uns
 		return Observation{State: Absent}, false
 	case err != nil:
 		return unknown(key, err), false
+	case unchanged(live, obj):
+		return Observation{State: AsWanted}, false
 	}
 	applied, err := apply(ctx, target, obj, []string{metav1.DryRunAll})
 	switch {
