@@ -206,6 +206,9 @@ func (a *api) answer(r *http.Request, body []byte) (int, any) {
 	if at := a.webhook.Load(); at != nil && r.Method == http.MethodPatch && strings.Contains(r.URL.Path, *at) {
 		return failure(http.StatusInternalServerError, "InternalError", `failed calling webhook "check.example.com"`)
 	}
+	if k.kind == "Lease" && key == "kube-system/kube-controller-manager" {
+		have = a.controllersLease(k)
+	}
 	switch r.Method {
 	case http.MethodGet:
 		if name == "" {

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// This file derives two kinds of objects of the simulated API from the state of the simulated hosts. A host is
+// This file derives some objects of the simulated API from the state of the simulated hosts. A host is
 // "joined" while its kubelet runs with a certificate. It is "dead" if it had joined and then lost power, and
 // "wiped" if it had joined and was then reset.
 
@@ -22,6 +24,19 @@ func (a *api) leases(k kind) []any {
 		}
 	}
 	return items
+}
+
+// controllersLease returns the Lease of a controller manager that has led for an hour. It is renewed at each request,
+// unless the controllers are stopped.
+func (a *api) controllersLease(k kind) object {
+	now, version := time.Now(), "1"
+	if !a.noControllers.Load() {
+		version = strconv.FormatInt(now.UnixNano(), 10)
+	}
+	return object{
+		"kind": k.kind, "apiVersion": k.groupVersion(), "metadata": object{"name": "kube-controller-manager", "resourceVersion": version},
+		"spec": object{"acquireTime": metav1.NewMicroTime(now.Add(-time.Hour)), "renewTime": metav1.NewMicroTime(now)},
+	}
 }
 
 // blocks returns Calico's BlockAffinity, the claim on a block of pod addresses, for each node that has joined. A

@@ -162,4 +162,14 @@ func TestDrainWaitsForAControllerManager(t *testing.T) {
 	}
 	f.StopControllers(false)
 	said(t, f, 0, drain...)
+
+	// A node that was cordoned earlier has its taint, which says nothing about the present.
+	said(t, f, 0, "node", "uncordon", "kube-node-2")
+	said(t, f, 0, "node", "cordon", "kube-node-2")
+	f.Run(fleettest.Pod{Namespace: "web", Name: "web-1", Node: "kube-node-2", Set: "web"})
+	f.StopControllers(true)
+	says(t, said(t, f, 1, drain...), "has not been renewed")
+	if f.Pods()["web/web-1"] != "kube-node-2" {
+		t.Errorf("pods: %v", f.Pods())
+	}
 }

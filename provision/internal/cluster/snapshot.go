@@ -68,6 +68,18 @@ func Query[T any](ctx context.Context, a *Client, what string, ask func(context.
 	return v.(T), nil
 }
 
+// WithAPI turns do into the check of a wait. Each call gives it an API server that is ready then, so that the wait
+// outlasts the restart of one.
+func WithAPI(a *Client, do func(context.Context, *kube.Client) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		api, err := a.API(ctx)
+		if err != nil {
+			return err
+		}
+		return do(ctx, api)
+	}
+}
+
 // NodesReady returns nil if all named nodes are Ready.
 func (a *Client) NodesReady(ctx context.Context, names ...string) error {
 	if a.snapshot == nil { // avoid listing all nodes if only a few are named

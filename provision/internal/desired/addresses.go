@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -56,18 +57,14 @@ func (b *builder) addresses() resource.Step {
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			return wait.For(ctx, wait.Condition{
 				What: "the API to accept the addresses of the hosts", Limit: nodeLimit, Obstacle: w.NoWrites,
-				Check: func(ctx context.Context) error {
-					api, err := w.Cluster.API(ctx)
-					if err != nil {
-						return err
-					}
+				Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
 					have, err := api.HostAddresses(ctx)
 					if err == nil {
 						err = api.SetHostAddresses(ctx, addressChanges(have, want))
 					}
 					written = err == nil
 					return err
-				},
+				}),
 			}, w.Waiting)
 		},
 	}

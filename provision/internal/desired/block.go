@@ -173,11 +173,7 @@ func waitForAnswer(ctx context.Context, w resource.Env, pod *unstructured.Unstru
 	from, by := w.Cluster.Masters[0], "" // by: a network policy that may block the connection
 	err := wait.For(ctx, wait.Condition{
 		What: fmt.Sprintf("the pod %s to answer %s", pod.GetName(), from.Name), Limit: answerLimit, Every: time.Second,
-		Check: func(ctx context.Context) error {
-			api, err := w.Cluster.API(ctx)
-			if err != nil {
-				return err
-			}
+		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) (err error) {
 			if by, err = blockingNetworkPolicy(ctx, api); by != "" || err != nil {
 				return err
 			}
@@ -186,7 +182,7 @@ func waitForAnswer(ctx context.Context, w resource.Env, pod *unstructured.Unstru
 				return err
 			}
 			return reach.Answers(ctx, from.Dial, netip.AddrPortFrom(at, answerPort))
-		},
+		}),
 	}, w.Waiting)
 	if err == nil && by != "" {
 		w.AddNote(fmt.Sprintf("not verified: %s was not tested from %s, because the policy %s may block the connection", pod.GetName(), from.Name, by))

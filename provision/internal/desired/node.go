@@ -18,6 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/allocatable"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/calico"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -255,11 +256,7 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 			want.Excluded = !b.NewCluster()
 			err := wait.For(ctx, wait.Condition{
 				What: "the API to accept Node " + h.Name, Limit: nodeLimit, Obstacle: w.NoWrites,
-				Check: func(ctx context.Context) error {
-					api, err := w.Cluster.API(ctx)
-					if err != nil {
-						return err
-					}
+				Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
 					// A kubelet cannot create its Lease until its host is recorded. The step that records all hosts
 					// may still wait for the removal of another machine.
 					if c.Before == nil && !b.NewCluster() {
@@ -268,7 +265,7 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 						}
 					}
 					return api.ApplyNode(ctx, want)
-				},
+				}),
 			}, w.Waiting)
 			// Only a Node that was just created in an existing cluster can have a kubelet that is waiting for it.
 			if err != nil || c.Before != nil || b.NewCluster() || w.Hosts[h.Name] == nil {

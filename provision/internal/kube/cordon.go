@@ -84,21 +84,6 @@ func cordonedBy(n *corev1.Node, manager string) bool {
 // isCordonTaint reports whether a taint is the one that the controller manager gives a cordoned node.
 func isCordonTaint(t corev1.Taint) bool { return t.Key == corev1.TaintNodeUnschedulable }
 
-// CordonNoticed returns a *NotReadyError if a node is cordoned and the controller manager has not tainted it for that.
-// The taint shows that one leads and has read the cluster. Its Lease would only show the former.
-func (c *Client) CordonNoticed(ctx context.Context, name string) error {
-	n, err := c.typed.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
-	switch {
-	case apierrors.IsNotFound(err):
-		return nil
-	case err != nil:
-		return fmt.Errorf("get Node %s: %w", name, err)
-	case n.Spec.Unschedulable && !slices.ContainsFunc(n.Spec.Taints, isCordonTaint):
-		return notReady([]string{"no kube-controller-manager has noticed yet that " + name + " is cordoned"})
-	}
-	return nil
-}
-
 // DrainMembers asks the controller to drain a node's members on the BIG-IPs, until the node is uncordoned. It also
 // cordons the node. It does nothing if there is no such Node.
 func (c *Client) DrainMembers(ctx context.Context, name string) error {

@@ -1,7 +1,6 @@
 package kube
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -26,9 +25,8 @@ type Restart struct {
 	// SpareJobs leaves the pods of Jobs running. An eviction would count as a failure of the Job.
 	SpareJobs bool
 
-	sizes map[types.UID]size // what each controller had at the first call of Step
-	lease string             // the first version of the controller manager's Lease that was seen
-	led   bool               // a controller manager was seen at work
+	sizes       map[types.UID]size // what each controller had at the first call of Step
+	controllers ControllerManager
 }
 
 // size counts the pods of a controller that are not terminating.
@@ -76,7 +74,7 @@ const leastAtOnce = 5
 // Step evicts the pods that may go now. It returns nil when none is left and their replacements are Ready, and until
 // then a *NotReadyError. Call it again until it returns nil.
 func (r *Restart) Step(ctx context.Context, c *Client) error {
-	if err := r.awaitControllers(ctx, c); err != nil {
+	if err := r.controllers.Works(ctx, c); err != nil {
 		return err
 	}
 	pods, err := c.pods(ctx, metav1.NamespaceAll)
@@ -87,28 +85,6 @@ func (r *Restart) Step(ctx context.Context, c *Client) error {
 		return &DrainBlockedError{problems}
 	}
 	return r.step(pods, func(p *corev1.Pod) error { return c.evict(ctx, p, r.Drain) })
-}
-
-// controllersStart is how long a controller manager takes from its election until its controllers work.
-const controllersStart = 10 * time.Second
-
-// awaitControllers returns a *NotReadyError until a controller manager works. After a restart none leads for 15 seconds.
-// Nothing would take an evicted pod out of its Services meanwhile.
-func (r *Restart) awaitControllers(ctx context.Context, c *Client) error {
-	if r.led {
-		return nil
-	}
-	lease, err := c.typed.CoordinationV1().Leases(metav1.NamespaceSystem).Get(ctx, "kube-controller-manager", metav1.GetOptions{})
-	if err != nil {
-		return fmt.Errorf("read the Lease of kube-controller-manager: %w", err)
-	}
-	r.lease = cmp.Or(r.lease, lease.ResourceVersion)
-	s := lease.Spec
-	r.led = lease.ResourceVersion != r.lease && s.AcquireTime != nil && s.RenewTime != nil && s.RenewTime.Sub(s.AcquireTime.Time) >= controllersStart
-	if !r.led {
-		return notReady([]string{"no kube-controller-manager is known to lead yet"})
-	}
-	return nil
 }
 
 func (r *Restart) step(pods []corev1.Pod, evict func(*corev1.Pod) error) error {

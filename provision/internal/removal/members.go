@@ -74,11 +74,7 @@ func (d Drain) drainMembers(ctx context.Context, w resource.Env, node string) er
 	var members *balancing.Members
 	err = wait.For(ctx, wait.Condition{
 		What: "the BIG-IPs to send no new connections to " + node, Limit: min(d.Limit, membersLimit), Every: 2 * time.Second,
-		Check: func(ctx context.Context) error {
-			api, err := w.Cluster.API(ctx)
-			if err != nil {
-				return err
-			}
+		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
 			if state, err := api.NodeState(ctx, node); err != nil || !d.awaitsMembers(state) {
 				return err
 			}
@@ -94,7 +90,7 @@ func (d Drain) drainMembers(ctx context.Context, w resource.Env, node string) er
 				return wait.Permanent(err)
 			}
 			return err
-		},
+		}),
 	}, w.Waiting)
 	if err != nil {
 		return fmt.Errorf("%w; --skip-bigip-wait evicts the pods without that, and requests may fail", err)

@@ -265,17 +265,13 @@ func (d Drain) perform(ctx context.Context, w resource.Env, node string, life fu
 	}
 	err = wait.For(ctx, wait.Condition{
 		What: "the pods on " + node + " to go", Limit: d.Limit, Every: time.Second, Obstacle: w.NoWrites,
-		Check: func(ctx context.Context) error {
-			api, err := w.Cluster.API(ctx)
-			if err != nil {
-				return err
-			}
+		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
 			err = api.Drain(ctx, node, how)
 			if held := (*kube.DrainBlockedError)(nil); errors.As(err, &held) {
 				return wait.Permanent(err)
 			}
 			return err
-		},
+		}),
 	}, w.Waiting)
 	// If the node sends no heartbeats but did not count as dead, add the reason: it may explain the stuck drain.
 	if err != nil && why != "" && why != heartbeats {
@@ -286,13 +282,9 @@ func (d Drain) perform(ctx context.Context, w resource.Env, node string, life fu
 	}
 	return wait.For(ctx, wait.Condition{
 		What: "the pods that were moved off " + node + " to be ready elsewhere", Limit: d.Limit, Every: time.Second, Obstacle: w.NoWrites,
-		Check: func(ctx context.Context) error {
-			api, err := w.Cluster.API(ctx)
-			if err != nil {
-				return err
-			}
+		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
 			return api.ReplicasRestored(ctx, before)
-		},
+		}),
 	}, w.Waiting)
 }
 

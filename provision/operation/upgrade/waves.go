@@ -254,11 +254,5 @@ func nodeState(ctx context.Context, seen resource.Observation, node string) (kub
 
 // persist calls do until it succeeds. The API servers have just been restarted, and one may still send clients away.
 func persist(ctx context.Context, w resource.Env, what string, do func(context.Context, *kube.Client) error) error {
-	return wait.For(ctx, wait.Condition{What: what, Limit: readyLimit, Obstacle: w.NoWrites, Check: func(ctx context.Context) error {
-		api, err := w.Cluster.API(ctx)
-		if err != nil {
-			return err
-		}
-		return do(ctx, api)
-	}}, w.Waiting)
+	return wait.For(ctx, wait.Condition{What: what, Limit: readyLimit, Obstacle: w.NoWrites, Check: cluster.WithAPI(w.Cluster, do)}, w.Waiting)
 }
