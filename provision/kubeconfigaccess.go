@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/access"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -86,7 +87,8 @@ func RevokeKubeconfigs(ctx context.Context, c *inventory.Cluster, name string, o
 		return access.Revoke(ctx, api, found)
 	})
 	if err == nil && len(found) == 0 {
-		err = fmt.Errorf("no kubeconfig has the name %q, so nothing was revoked\n  fix: `drover kubeconfig list` shows the names; `drover help access` says which kubeconfigs cannot be revoked", name)
+		err = diag.WithFix(fmt.Errorf("no kubeconfig has the name %q, so nothing was revoked", name),
+			"`drover kubeconfig list` shows the names; `drover help access` says which kubeconfigs cannot be revoked")
 	}
 	return found, err
 }
@@ -103,10 +105,11 @@ func (s signer) grant(ctx context.Context, g Grant, warn func(string)) error {
 		return access.Create(ctx, api, g)
 	})
 	if err != nil {
-		return fmt.Errorf("%w\n  fix: `drover status` says what is wrong; `drover kubeconfig --emergency` needs no API, but cannot be revoked", err)
+		return diag.WithFix(err, "`drover status` says what is wrong; `drover kubeconfig --emergency` needs no API, but cannot be revoked")
 	}
 	if !known {
-		return fmt.Errorf("the cluster has no ClusterRole %q\n  fix: give --role view, edit, admin or another that `kubectl get clusterroles` lists", g.Role)
+		return diag.WithFix(fmt.Errorf("the cluster has no ClusterRole %q", g.Role),
+			"give --role view, edit, admin or another that `kubectl get clusterroles` lists")
 	}
 	api, err := s.api.API(ctx)
 	if err == nil {

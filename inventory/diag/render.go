@@ -52,7 +52,7 @@ func (p Problem) Advice() string {
 	case p.Waived != "":
 		return "waived: " + p.Waived
 	case p.Fix != "":
-		return "fix: " + p.Fix
+		return FixLabel + p.Fix
 	}
 	return ""
 }

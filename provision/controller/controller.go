@@ -22,6 +22,7 @@ import (
 	"k8s.io/client-go/tools/record"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/controller/certificates"
 	"github.com/droverctl/drover/provision/controller/kubeletserving"
@@ -69,7 +70,7 @@ func Run(ctx context.Context, o Options) error {
 	ctx = logr.NewContextWithSlogLogger(ctx, o.Log) // client-go logs there
 	api, err := connect(o.Kubeconfig)
 	if err != nil {
-		return fmt.Errorf("%s: %w\n  fix: `drover apply` writes this file and its certificate on the masters", o.Kubeconfig, err)
+		return diag.WithFix(fmt.Errorf("%s: %w", o.Kubeconfig, err), "`drover apply` writes this file and its certificate on the masters")
 	}
 	events := record.NewBroadcaster(record.WithContext(ctx))
 	defer events.Shutdown()

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/droverctl/drover/inventory/diag"
 )
 
 // Cmd is a command to run on a host, always as root. Argv is never a shell
@@ -125,7 +127,7 @@ type ExitError struct {
 
 func (e *ExitError) Error() string {
 	text := fmt.Sprintf("%s: %s: exit code %d: %s", e.Host, e.Cmd, e.Exit, strings.TrimSpace(e.Stderr))
-	return withFix(text, remedy(e.Stderr))
+	return diag.FixBelow.Join(text, remedy(e.Stderr))
 }
 
 // remedy suggests a fix for common system errors. It only affects the message.
@@ -137,14 +139,6 @@ func remedy(stderr string) string {
 		return "look at how it is mounted (`findmnt`), and in the kernel's log why: a broken disk is mounted read-only"
 	}
 	return ""
-}
-
-// withFix appends a suggested fix, if there is one, to an error message.
-func withFix(text, fix string) string {
-	if fix == "" {
-		return text
-	}
-	return text + "\n  fix: " + fix
 }
 
 // UnreachableError means that the connection to a host was refused, timed out or broke. It is unknown whether a running command
@@ -159,7 +153,7 @@ type UnreachableError struct {
 }
 
 func (e *UnreachableError) Error() string {
-	return withFix(fmt.Sprintf("%s: unreachable while %s: %v", e.Host, e.Op, e.Err), e.Fix)
+	return diag.FixBelow.Join(fmt.Sprintf("%s: unreachable while %s: %v", e.Host, e.Op, e.Err), e.Fix)
 }
 
 func (e *UnreachableError) Unwrap() error { return e.Err }
@@ -186,7 +180,7 @@ type AuthError struct {
 }
 
 func (e *AuthError) Error() string {
-	return withFix(fmt.Sprintf("%s: %v", e.Host, e.Err), e.Fix)
+	return diag.FixBelow.Join(fmt.Sprintf("%s: %v", e.Host, e.Err), e.Fix)
 }
 
 func (e *AuthError) Unwrap() error { return e.Err }
@@ -211,8 +205,8 @@ type NoSFTPError struct {
 }
 
 func (e *NoSFTPError) Error() string {
-	return fmt.Sprintf("%s: it offers no SFTP: %v\n  fix: put `Subsystem sftp internal-sftp` into its sshd_config and reload sshd, or let hosts fetch releases themselves: artifacts { pull = \"hosts\" }",
-		e.Host, e.Err)
+	return diag.FixBelow.Join(fmt.Sprintf("%s: it offers no SFTP: %v", e.Host, e.Err),
+		"put `Subsystem sftp internal-sftp` into its sshd_config and reload sshd, or let hosts fetch releases themselves: artifacts { pull = \"hosts\" }")
 }
 
 func (e *NoSFTPError) Unwrap() error { return e.Err }

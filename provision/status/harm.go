@@ -3,8 +3,9 @@ package status
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
+
+	"github.com/droverctl/drover/inventory/diag"
 )
 
 // harm ranks a problem. The worst has the lowest value, and is listed first.
@@ -22,10 +23,6 @@ const (
 	harmDrift                   // the cluster is not as the inventory says
 )
 
-// FixMark separates what is wrong from what to do, in each of Status.Problems. A problem of several lines may have a
-// line that begins with "fix: " instead.
-const FixMark = "; fix: "
-
 // problem is one thing that is wrong, and what to do about it.
 type problem struct {
 	harm harm
@@ -40,11 +37,9 @@ func (ps *problems) add(h harm, fix, format string, args ...any) {
 	*ps = append(*ps, problem{h, fmt.Sprintf(format, args...), fix})
 }
 
-var ownFix = regexp.MustCompile(`(?m)(; |^ *)fix: `)
-
 // adopt adds a message of another package. fix is used unless the message has its own.
 func (ps *problems) adopt(h harm, fix, message string) {
-	if ownFix.MatchString(message) {
+	if diag.HasFix(message) {
 		fix = ""
 	}
 	*ps = append(*ps, problem{h, message, fix})
@@ -54,10 +49,7 @@ func (ps *problems) adopt(h harm, fix, message string) {
 func (ps problems) lines() []string {
 	out := []string{}
 	for _, p := range slices.SortedStableFunc(slices.Values(ps), func(a, b problem) int { return cmp.Compare(a.harm, b.harm) }) {
-		if p.fix != "" {
-			p.text += FixMark + p.fix
-		}
-		out = append(out, p.text)
+		out = append(out, diag.FixInline.Join(p.text, p.fix))
 	}
 	return out
 }

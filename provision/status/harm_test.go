@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/observed"
 )
@@ -19,12 +20,12 @@ func checked(t *testing.T, s Status) (texts []string) {
 	t.Helper()
 	ps := s.findProblems()
 	for _, p := range ps {
-		if p.harm < harmQuorum || p.harm > harmDrift || !command.MatchString(p.fix) && !ownFix.MatchString(p.text) {
+		if p.harm < harmQuorum || p.harm > harmDrift || !command.MatchString(p.fix) && !diag.HasFix(p.text) {
 			t.Errorf("no harm or no fix: %+v", p)
 		}
 	}
 	for _, line := range ps.lines() {
-		text, _, _ := strings.Cut(line, FixMark)
+		text, _, _ := strings.Cut(line, string(diag.FixInline))
 		texts = append(texts, text)
 	}
 	return texts

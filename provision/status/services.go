@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
@@ -143,8 +144,8 @@ func memberState(m ltm.MemberState) MemberState {
 // differences compares the BIG-IP with the Services of the API, and names the ports whose members are all down.
 func (b ServingBigIP) differences(d lbconfig.Device, services []balancing.Service) (problems []string) {
 	const follow = "if that lasts, `journalctl -u drover-controller` on the masters says why"
-	add := func(format string, args ...any) {
-		problems = append(problems, b.Name+": "+fmt.Sprintf(format, args...))
+	add := func(fix, format string, args ...any) {
+		problems = append(problems, diag.FixInline.Join(b.Name+": "+fmt.Sprintf(format, args...), fix))
 	}
 	addresses, wanted := map[ltm.Key]string{}, map[ltm.Key]bool{}
 	for _, s := range services {
@@ -153,19 +154,19 @@ func (b ServingBigIP) differences(d lbconfig.Device, services []balancing.Servic
 	for _, s := range b.Services {
 		key := ltm.Key{Namespace: s.Namespace, Name: s.Name}
 		if addresses[key] = s.Address; !wanted[key] {
-			add("it has objects for %s, which is no Service for it; fix: the controller removes them: %s", key, follow)
+			add("the controller removes them: "+follow, "it has objects for %s, which is no Service for it", key)
 			continue
 		}
 		for _, p := range s.Ports {
 			if p.Count(MemberDown) > 0 && p.Count(MemberUp) == 0 {
-				add("no member of %s is up for the port %d/%s; fix: see that the pods answer, and by `drover bgp status` that it has routes to them",
-					key, p.Port, p.Protocol)
+				add("see that the pods answer, and by `drover bgp status` that it has routes to them",
+					"no member of %s is up for the port %d/%s", key, p.Port, p.Protocol)
 			}
 		}
 	}
 	for _, s := range services {
 		if address := s.AddressOn(d); address.IsValid() && s.Deleted.IsZero() && addresses[s.Key] != address.String() {
-			add("it has no virtual server for %s at %s; fix: the controller makes it again: %s", s.Key, address, follow)
+			add("the controller makes it again: "+follow, "it has no virtual server for %s at %s", s.Key, address)
 		}
 	}
 	return problems

@@ -25,7 +25,8 @@ type Status struct {
 	Refusals []Refusal `json:"refusals"`
 	// Strangers are nodes of the cluster that the inventory does not name.
 	Strangers []string `json:"strangers"`
-	// Problems is empty if the cluster is healthy. The worst comes first, and each has its fix: see FixMark.
+	// Problems is empty if the cluster is healthy. The worst comes first, and each has its fix, after diag.FixInline
+	// or, in a problem of several lines, on a line of its own.
 	Problems []string `json:"problems"`
 
 	rules   problems // firewall rules that block the API port

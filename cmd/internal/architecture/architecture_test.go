@@ -15,6 +15,7 @@ var rules = map[string]func(pkg, reporter){
 	"observation": checkObservation,
 	"size":        checkSize,
 	"words":       checkWords,
+	"fix":         checkFix,
 }
 
 // exception exempts one subject from one rule.
@@ -96,6 +97,8 @@ func (tr *tree) testRules(t *testing.T) {
 			writing("in.State, in.own = s, len(s.UID); m = s.Machines[m.Name]"),
 			header + sized("T", maxFields, maxMethods),
 			header + "// They call the same function.",
+			header + `const c = "a prefix: to fix" // fix: in a comment`,
+			header + `import "` + module + `inventory/diag"; const c = "  " + diag.FixLabel + "b"`,
 		},
 		"imports": {importing(module + "provision/operation/apply"), importing(module + "provision/internal/ssh")},
 		"doc":     {"package x"},
@@ -108,6 +111,10 @@ func (tr *tree) testRules(t *testing.T) {
 		"words": {
 			header + "// Nobody reads it.", header + "/* somebody's */", header + "// It is\n// told.",
 			header + `const c = "a\nwhoever"`, header + "const c = `has the say`", header + `var v = "all the " + "same"`,
+		},
+		"fix": {
+			header + `const c = "a\n  fix: b"`, header + `const c = "%s; fix: %s"`, header + `const c = "a\nfix:"`,
+			header + `var v = "a; " + "fix: b"`, header + "const c = `echo '  fix: b'`",
 		},
 	}
 	for rule := range rules {

@@ -8,6 +8,7 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -162,5 +163,23 @@ func checkWords(p pkg, report reporter) {
 			}
 			return true
 		})
+	}
+}
+
+// fixLabel matches the word that begins a fix, but not the end of "prefix:".
+var fixLabel = regexp.MustCompile(`\bfix:`)
+
+// checkFix leaves the mark between a message and its fix to package diag, so that the code that writes it and the
+// code that looks for it agree. It reads literals, not constants: those may be built from diag's.
+func checkFix(p pkg, report reporter) {
+	if p.name() == "inventory/diag" {
+		return
+	}
+	for n := range p.nodes {
+		if literal, ok := n.(*ast.BasicLit); ok && literal.Kind == token.STRING {
+			if text, _ := strconv.Unquote(literal.Value); fixLabel.MatchString(text) {
+				report(p.name(), n.Pos(), "writes the mark of a fix by hand: use diag.WithFix, diag.FixInline or diag.FixBelow")
+			}
+		}
 	}
 }

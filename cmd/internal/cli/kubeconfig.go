@@ -12,6 +12,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/internal/kubeconfig"
 	"github.com/droverctl/drover/cmd/internal/view"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
 )
@@ -121,8 +122,8 @@ func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfig.File, login kubec
 	}
 	out, err := file.Merge(c.Context(), login)
 	if conflict := (*kubeconfig.ConflictError)(nil); errors.As(err, &conflict) {
-		return fmt.Errorf("%w\n  fix: `%s --context NAME` adds this cluster by another name; if the other is gone for good: `%s`",
-			err, again, deleteCommands(conflict))
+		return diag.WithFix(err, fmt.Sprintf("`%s --context NAME` adds this cluster by another name; if the other is gone for good: `%s`",
+			again, deleteCommands(conflict)))
 	}
 	if err != nil {
 		return err

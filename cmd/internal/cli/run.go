@@ -13,6 +13,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
@@ -222,7 +223,7 @@ func (r *runner) acquireLock(ctx context.Context, basis provision.LockBasis) (er
 	}
 	r.held, err = r.client.Lock(ctx, basis, r.app.lockRequest(r.lock))
 	if few := (*provision.LockNoQuorumError)(nil); errors.As(err, &few) && r.lock.noQuorumFix != "" {
-		return fmt.Errorf("%w\n  fix: %s", err, r.lock.noQuorumFix)
+		return diag.WithFix(err, r.lock.noQuorumFix)
 	}
 	return err
 }

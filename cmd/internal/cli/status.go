@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/status"
 )
@@ -53,7 +53,7 @@ func inspect(ctx context.Context, a *app, health bool, show func(*status.Observa
 	o, err := client.Inspect(ctx)
 	progress.Close()
 	if errors.As(err, new(*provision.UnreachedMastersError)) { // no host answers
-		return fmt.Errorf("%w\n  fix: %s", err, status.NoMasterFix)
+		return diag.WithFix(err, status.NoMasterFix)
 	}
 	if err != nil {
 		return err

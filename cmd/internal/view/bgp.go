@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/status"
 )
@@ -29,7 +30,7 @@ func (v View) BGP(s status.BGPStatus, f Format) error {
 			down = down || finding.Kind == "session-down"
 		}
 		if down {
-			b.WriteString("    fix: see whether Calico runs there, and whether a firewall drops TCP port 179\n")
+			b.WriteString("    " + diag.FixLabel + "see whether Calico runs there, and whether a firewall drops TCP port 179\n")
 		}
 		b.WriteString("\n")
 	}

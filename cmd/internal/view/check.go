@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/plan"
@@ -95,7 +96,7 @@ func differing(p plan.Plan, outlooks map[plan.ID]string) []string {
 			text += "; " + outlook
 		}
 		if text = withoutDigests(text); !c.Condition { // apply only waits for a condition; other lines have its cause
-			text += fixedByApply
+			text = diag.FixInline.Join(text, "`drover apply`")
 		}
 		one := index[text]
 		if one == nil {
@@ -131,16 +132,8 @@ func rank(c plan.Change) int {
 	return 3
 }
 
-// fixedByApply ends the line of a difference that drover mends.
-const fixedByApply = fixMark + "`drover apply`"
-
-// fixMark separates what is wrong from what to do.
-const fixMark = "; fix: "
-
 // shortened cuts text after maxReasonLength runes. A fix at its end is cut apart from the rest, so that it is shown.
 func shortened(text string) string {
-	if i := strings.LastIndex(text, fixMark); i >= 0 {
-		return listing.Cut(text[:i], maxReasonLength) + listing.Cut(text[i:], maxReasonLength)
-	}
-	return listing.Cut(text, maxReasonLength)
+	message, _, _ := diag.FixInline.Cut(text)
+	return listing.Cut(message, maxReasonLength) + listing.Cut(text[len(message):], maxReasonLength)
 }

@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/status"
 )
@@ -303,8 +304,8 @@ func differences(d status.Differences) string {
 func fixesBelow(problems []string) []string {
 	out := slices.Clone(problems)
 	for n, p := range out {
-		if i := strings.LastIndex(p, status.FixMark); i >= 0 {
-			out[n] = p[:i] + "\nfix: " + p[i+len(status.FixMark):]
+		if message, fix, found := diag.FixInline.Cut(p); found {
+			out[n] = message + "\n" + diag.FixLabel + fix
 		}
 	}
 	return out

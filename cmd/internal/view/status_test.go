@@ -12,6 +12,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests/goldentest"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/status"
@@ -108,7 +109,7 @@ func TestStatus(t *testing.T) {
 	down.API = status.Health{Text: "no API server answers: kube-apiserver on kube-master-1: refused\nkube-apiserver on kube-master-2: refused"}
 	down.Etcd = status.EtcdStatus{Health: status.Health{Text: "etcd: list members: refused"}, Members: []status.EtcdMember{}}
 	down.Inventory = status.Differences{Why: "looking at x: refused", Pending: []status.Pending{}}
-	down.Problems = []string{"etcd: " + down.Etcd.Text + status.FixMark + "`drover apply`", "API: " + down.API.Text}
+	down.Problems = []string{diag.FixInline.Join("etcd: "+down.Etcd.Text, "`drover apply`"), "API: " + down.API.Text}
 	for name, s := range map[string]status.Status{
 		"status-well.txt":     well(3, 2),
 		"status-hurt.txt":     hurt(well(3, 2)),

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 )
 
@@ -132,7 +133,8 @@ func (f Fetcher) image(ctx context.Context, image, known string) (string, error)
 	case err == nil:
 		return got.Digest.String(), nil
 	case known != "" && answered && answer.StatusCode == http.StatusNotFound:
-		return "", fmt.Errorf("%s is locked as %s, which is no longer available on %s, so hosts without the image cannot pull it\n  fix: upload it again, or compare the current digest with the one that the publisher of the image lists and run `drover artifacts lock --replace-images`", image, known, from)
+		return "", diag.WithFix(fmt.Errorf("%s is locked as %s, which is no longer available on %s, so hosts without the image cannot pull it", image, known, from),
+			"upload it again, or compare the current digest with the one that the publisher of the image lists and run `drover artifacts lock --replace-images`")
 	case known != "":
 		return known, nil // without an answer, the known digest stays valid
 	case answered && answer.StatusCode == http.StatusNotFound:

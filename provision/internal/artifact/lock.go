@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 )
 
 // Lock pins the expected digests of release files (binaries, archives and manifests) and of images. It is stored in
@@ -175,7 +176,8 @@ const DigestFix = "compare both digests with the published one; if the mirror is
 type DigestError struct{ URL, Want, Have string }
 
 func (e *DigestError) Error() string {
-	return fmt.Sprintf("%s has digest %s, but the lock file says %s: it was changed in transit or on the mirror\n  fix: %s", e.URL, e.Have, e.Want, DigestFix)
+	return diag.FixBelow.Join(fmt.Sprintf("%s has digest %s, but the lock file says %s: it was changed in transit or on the mirror",
+		e.URL, e.Have, e.Want), DigestFix)
 }
 
 // Small returns the verified content of a release that fits into memory, such as a manifest, from

@@ -1,10 +1,10 @@
 package assess
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/foreign"
 	"github.com/droverctl/drover/provision/listing"
@@ -49,17 +49,17 @@ func (a *assessor) faultsOf(h inventory.Host) (faults []string) {
 			if program := snap.Running.Programs[d.Unit]; program != "" {
 				runs = ", which runs " + program
 			}
-			faults = append(faults, fmt.Sprintf("%s%s; fix: %s", d.Summary(), runs, d.Fix()))
+			faults = append(faults, diag.FixInline.Join(d.Summary()+runs, d.Fix()))
 		}
 	}
 	if _, waived := a.Cluster.Preflight.Waiver(foreign.ForwardCheck, h.Name); !waived {
 		for _, c := range found.HarmfulChains(a.Cluster, h.Role, snap.Running.Calico.Tool()) {
-			faults = append(faults, fmt.Sprintf("%s; fix: %s", c.Summary(), c.Fix(a.Cluster)))
+			faults = append(faults, diag.FixInline.Join(c.Summary(), c.Fix(a.Cluster)))
 		}
 	}
 	for _, f := range found.Faults(a.Cluster) {
 		if _, waived := a.Cluster.Preflight.Waiver(f.Check, h.Name); !waived {
-			faults = append(faults, fmt.Sprintf("%s; fix: %s", f.Summary, f.Fix))
+			faults = append(faults, diag.FixInline.Join(f.Summary, f.Fix))
 		}
 	}
 	return faults

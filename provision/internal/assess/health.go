@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/facts"
@@ -59,8 +60,8 @@ func exclusionFaults(r Result) []string {
 	if len(names) == 1 {
 		node = names[0]
 	}
-	return []string{fmt.Sprintf("%s: a label keeps the BIG-IPs from sending requests there, so redundancy is gone; fix: `kubectl label node %s %s-`, or set it in the inventory",
-		listing.Short(names, namedHosts), node, calico.NoServicesLabel)}
+	return []string{diag.FixInline.Join(fmt.Sprintf("%s: a label keeps the BIG-IPs from sending requests there, so redundancy is gone", listing.Short(names, namedHosts)),
+		fmt.Sprintf("`kubectl label node %s %s-`, or set it in the inventory", node, calico.NoServicesLabel))}
 }
 
 // NewestSnapshot returns the newest snapshot of etcd on the masters that were probed, or nil. The observation must have
@@ -97,6 +98,6 @@ func snapshotFaults(r Result, now time.Time) []string {
 		}
 		what = fmt.Sprintf("the newest snapshot of etcd is %s old", listing.Count(int(now.Sub(newest.Taken).Hours()), "hour"))
 	}
-	return []string{what + ", as the timer fails; fix: `journalctl -u " + manifests.ControllerName +
-		"` on the masters says why, such as less than 15 % of the disk free; `drover etcd snapshot` takes one now"}
+	return []string{diag.FixInline.Join(what+", as the timer fails", "`journalctl -u "+manifests.ControllerName+
+		"` on the masters says why, such as less than 15 % of the disk free; `drover etcd snapshot` takes one now")}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/identity"
@@ -63,10 +64,11 @@ func (a *assessor) findJoiningMasters() error {
 	if err != nil {
 		err = fmt.Errorf("etcd's members are not agreed on, so none can be added or taken away: %w", err)
 		if len(replaced) > 0 {
-			return fmt.Errorf("%w\n  fix: bring etcd's members back: `drover status` says how, and what to do if they are gone for good", err)
+			return diag.WithFix(err, "bring etcd's members back: `drover status` says how, and what to do if they are gone for good")
 		}
 		if empty := a.emptyMasters(); len(empty) > 0 {
-			return fmt.Errorf("nothing is begun on %s, as only etcd knows whether a member of that name lost its disk: %w\n  fix: bring etcd's members back, as `drover status` shows; until then, leave %[1]s out of the inventory", strings.Join(empty, ", "), err)
+			return diag.WithFix(fmt.Errorf("nothing is begun on %s, as only etcd knows whether a member of that name lost its disk: %w", strings.Join(empty, ", "), err),
+				fmt.Sprintf("bring etcd's members back, as `drover status` shows; until then, leave %s out of the inventory", strings.Join(empty, ", ")))
 		}
 		a.warnUnobserved(err.Error())
 		return nil
@@ -118,12 +120,15 @@ func (a *assessor) joiner(j cluster.Machine) (cluster.Machine, error) {
 	unknown := a.State.API.Err != nil // the cause is reported in a warning
 	switch {
 	case unknown && j.IsElsewhere(at):
-		return j, fmt.Errorf("%s cannot be replaced: whether the machine before still runs is not known while the cluster's API cannot be asked\n  fix: repair the API, for instance by `drover apply` with its former address in the inventory", j.Name)
+		return j, diag.WithFix(fmt.Errorf("%s cannot be replaced: whether the machine before still runs is not known while the cluster's API cannot be asked", j.Name),
+			"repair the API, for instance by `drover apply` with its former address in the inventory")
 	case a.State.API.NodesErr != nil && !unknown:
 		return j, a.State.API.NodesErr
 	}
 	if err := identity.Runs(j, at, status); err != nil {
-		return j, fmt.Errorf("%s cannot be replaced: %w\n  fix: power that machine off for good and wait until its heartbeats have stopped; or, with its former address in the inventory, run `drover node remove %[1]s`, which resets it, and let the other one join by `drover apply`", j.Name, err)
+		return j, diag.WithFix(fmt.Errorf("%s cannot be replaced: %w", j.Name, err),
+			fmt.Sprintf("power that machine off for good and wait until its heartbeats have stopped; "+
+				"or, with its former address in the inventory, run `drover node remove %s`, which resets it, and let the other one join by `drover apply`", j.Name))
 	}
 	if j.IsElsewhere(at) {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("the machine that was %s is not reset: keep it off or wipe its disk, because it would run as the same node and holds the cluster's keys", j.Name))

@@ -10,6 +10,7 @@ import (
 	certsv1 "k8s.io/api/certificates/v1"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -72,7 +73,7 @@ func requestFaults(r Result, waiting []kube.Waiting, now time.Time) (faults []st
 		if !listed || !isOverdue(w, now) && (!w.Serving || controllerRuns(r)) { // a node that the inventory omits is reported as that
 			continue
 		}
-		c := cause{"client", requestCause(r, w, address)}
+		c := cause{"client", diag.FixInline.Join(requestCause(r, w, address))}
 		if w.Serving {
 			c.kind = "serving"
 		}
@@ -89,27 +90,27 @@ func requestFaults(r Result, waiting []kube.Waiting, now time.Time) (faults []st
 }
 
 // requestCause says why the kubelet of the host at an address gets no certificate, and what to do.
-func requestCause(r Result, w kube.Waiting, address netip.Addr) string {
+func requestCause(r Result, w kube.Waiting, address netip.Addr) (why, fix string) {
 	switch verdict := w.Verdict(); {
 	case verdict == certsv1.CertificateDenied:
-		return "denied; fix: `kubectl get csr -o yaml` says why; correct that and restart the kubelet, or delete a request that it did not make"
+		return "denied", "`kubectl get csr -o yaml` says why; correct that and restart the kubelet, or delete a request that it did not make"
 	case verdict == certsv1.CertificateFailed:
-		return "signing failed; fix: `kubectl get csr -o yaml` says why; correct that and restart the kubelet"
+		return "signing failed", "`kubectl get csr -o yaml` says why; correct that and restart the kubelet"
 	case verdict == certsv1.CertificateApproved:
-		return "approved, but kube-controller-manager does not sign; fix: `drover apply`, or see its journal on the masters"
+		return "approved, but kube-controller-manager does not sign", "`drover apply`, or see its journal on the masters"
 	case !w.Serving:
-		return "pending, as kube-controller-manager does not approve; fix: `drover apply`, then restart the kubelet"
+		return "pending, as kube-controller-manager does not approve", "`drover apply`, then restart the kubelet"
 	case !controllerRuns(r):
-		return "pending, as drover's controller runs on no master; fix: `drover apply`"
+		return "pending, as drover's controller runs on no master", "`drover apply`"
 	case r.State.API.Kubelets.Recorded[w.Node] != address.String():
-		return "pending, as the host's address is not recorded in the cluster; fix: `drover apply`"
+		return "pending, as the host's address is not recorded in the cluster", "`drover apply`"
 	}
 	own := pki.KubeletServerLeaf(pki.Host{Name: w.Node, Address: address})
 	_, err := kube.CheckServing(w.Newest, map[string]kube.Addresses{w.Node: {Names: own.DNSNames, IPs: own.IPs}})
 	if errors.As(err, new(kube.UnknownError)) {
-		return "pending, as it asks for another address than the inventory's; fix: correct the host's address or node-ip there, then `drover apply`"
+		return "pending, as it asks for another address than the inventory's", "correct the host's address or node-ip there, then `drover apply`"
 	}
-	return "pending, as drover's controller does not decide; fix: `drover apply`, or see `journalctl -u " + manifests.ControllerName + "` on the masters"
+	return "pending, as drover's controller does not decide", "`drover apply`, or see `journalctl -u " + manifests.ControllerName + "` on the masters"
 }
 
 // controllerRuns reports whether drover's controller is active on a master.
@@ -138,7 +139,7 @@ func logsFaults(s *observed.State, waiting []kube.Waiting, now time.Time) (fault
 		if n := s.Node(l.Node.Name); !n.Exists() || n.Trouble != "" {
 			continue
 		}
-		text := fmt.Sprintf("kubectl logs and exec fail: %s; fix: %s", why, fix)
+		text := diag.FixInline.Join("kubectl logs and exec fail: "+why, fix)
 		if nodes[text] == nil {
 			order = append(order, text)
 		}

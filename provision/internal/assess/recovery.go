@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 )
 
 // leaveOutLost takes the masters that were lost in a recovery of etcd out of the inventory and the scope. Until empty
@@ -36,18 +37,20 @@ func checkRecovery(a *Result) error {
 		if r.Latest.From == "" {
 			again = "--lost " + strings.Join(slices.Sorted(maps.Keys(r.Latest.Lost)), " ")
 		}
-		return fmt.Errorf("the recovery of etcd on %s that was begun on %s is not finished\n  fix: run `drover etcd recover %s` again; `drover help recovery` says how to give it up", r.Latest.Survivor, day, again)
+		return diag.WithFix(fmt.Errorf("the recovery of etcd on %s that was begun on %s is not finished", r.Latest.Survivor, day),
+			fmt.Sprintf("run `drover etcd recover %s` again; `drover help recovery` says how to give it up", again))
 	}
 	for _, name := range r.LeftOut {
-		fault := fmt.Sprintf("%s was lost in the recovery of %s, and is left out; fix: put an empty machine in its place and run `drover apply`, or, once its disk is wiped, delete it from the inventory", name, day)
+		fault := fmt.Sprintf("%s was lost in the recovery of %s, and is left out", name, day)
+		fix := "put an empty machine in its place and run `drover apply`, or, once its disk is wiped, delete it from the inventory"
 		if slices.Contains(r.Returned, name) {
-			fault = fmt.Sprintf("%s was lost in the recovery of %s, and is back with the former etcd's data: it must not run; fix: `drover apply` stops it; "+
-				"after `drover reset %[1]s`, which deletes those data, it joins by `drover apply`", name, day)
+			fault = fmt.Sprintf("%s was lost in the recovery of %s, and is back with the former etcd's data: it must not run", name, day)
+			fix = fmt.Sprintf("`drover apply` stops it; after `drover reset %s`, which deletes those data, it joins by `drover apply`", name)
 		}
 		if a.Scope.Replaces(name) || a.Scope.Leaves(name) {
-			return errors.New(strings.Replace(fault, "; fix:", "\n  fix:", 1))
+			return diag.WithFix(errors.New(fault), fix)
 		}
-		a.Faults = append(a.Faults, fault)
+		a.Faults = append(a.Faults, diag.FixInline.Join(fault, fix))
 	}
 	return nil
 }

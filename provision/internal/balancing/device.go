@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/icontrol"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
@@ -85,7 +86,7 @@ func with(ctx context.Context, masters cluster.Masters, d lbconfig.Device, uid s
 		units = append(units, client)
 	}
 	if err := do(ltm.New(units, d.Partition, uid, ltm.Options{})); err != nil {
-		return fmt.Errorf("%s: %w; fix: %s", d.Name, err, fixOf(err, d))
+		return diag.FixInline.Wrap(fmt.Errorf("%s: %w", d.Name, err), fixOf(err, d))
 	}
 	return nil
 }

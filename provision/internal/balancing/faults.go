@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/listing"
 )
@@ -20,18 +21,19 @@ const namedServices = 3
 // Faults returns what keeps Services from being served, each with a fix. Services with the same fault share a line.
 func (f Found) Faults(c *inventory.Cluster, now time.Time) (faults []string) {
 	for _, name := range f.Omitted {
-		faults = append(faults, fmt.Sprintf("%s: the controller goes on serving Services on it, but the inventory has no services block for it; "+
-			"fix: put the block back, or take the BIG-IP out as `drover help services` shows", name))
+		faults = append(faults, diag.FixInline.Join(fmt.Sprintf("%s: the controller goes on serving Services on it, but the inventory has no services block for it", name),
+			"put the block back, or take the BIG-IP out as `drover help services` shows"))
 	}
 	var order []string
 	services, devices := map[string][]string{}, Devices(c)
 	for _, d := range devices {
 		if why, is := f.Unusable[d.Name]; is {
-			faults = append(faults, fmt.Sprintf("%s: the controller cannot use it, so its pools do not follow the pods: %s; "+
-				"fix: correct that on the BIG-IP, or in its services block and run `drover apply`; `drover bigip services` tries it now", d.Name, why))
+			faults = append(faults, diag.FixInline.Join(fmt.Sprintf("%s: the controller cannot use it, so its pools do not follow the pods: %s", d.Name, why),
+				"correct that on the BIG-IP, or in its services block and run `drover apply`; `drover bigip services` tries it now"))
 		}
 		if why, is := f.Unusable[d.Name+lbconfig.SyncSuffix]; is {
-			faults = append(faults, fmt.Sprintf("%s: its standby unit lacks changes of Services, so redundancy is gone; fix: see to this: %s", d.Name, why))
+			faults = append(faults, diag.FixInline.Join(fmt.Sprintf("%s: its standby unit lacks changes of Services, so redundancy is gone", d.Name),
+				"see to this: "+why))
 		}
 	}
 	for _, s := range f.Services {
@@ -68,7 +70,7 @@ func (s Service) fault(devices []lbconfig.Device, now time.Time) string {
 		return ""
 	}
 	if s.warning == "" {
-		return what + "; fix: `drover bigip services` tries the BIG-IPs, and `journalctl -u drover-controller` on the masters says more"
+		return diag.FixInline.Join(what, "`drover bigip services` tries the BIG-IPs, and `journalctl -u drover-controller` on the masters says more")
 	}
-	return fmt.Sprintf("%s; fix: see to the controller's last warning: %s", what, s.warning)
+	return diag.FixInline.Join(what, "see to the controller's last warning: "+s.warning)
 }

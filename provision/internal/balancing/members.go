@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
@@ -67,14 +68,14 @@ func MembersOn(ctx context.Context, api *kube.Client, node string) (m Members, e
 // the pool has enough members elsewhere to take them.
 func (m Members) Drained(ctx context.Context, masters cluster.Masters) error {
 	if m.unattended > 0 {
-		return fmt.Errorf("nothing updates the pools of %s, because the Secret %s is missing; fix: `drover apply` writes it",
-			listing.Count(m.unattended, "Service"), lbconfig.SecretName)
+		return diag.FixInline.Wrap(fmt.Errorf("nothing updates the pools of %s, because the Secret %s is missing", listing.Count(m.unattended, "Service"), lbconfig.SecretName),
+			"`drover apply` writes it")
 	}
 	held, errs := ReadAll(ctx, masters, m.settings.Devices, m.settings.ClusterID)
 	for i, d := range m.settings.Devices {
 		if left := m.serving(held[i].Services); errs[i] == nil && len(left) > 0 {
-			errs[i] = fmt.Errorf("%s still sends clients of %s to the node; fix: `drover status` shows whether a controller leads and can use the BIG-IP",
-				d.Name, listing.Short(left, namedServices))
+			errs[i] = diag.FixInline.Wrap(fmt.Errorf("%s still sends clients of %s to the node", d.Name, listing.Short(left, namedServices)),
+				"`drover status` shows whether a controller leads and can use the BIG-IP")
 		}
 	}
 	return errors.Join(errs...)

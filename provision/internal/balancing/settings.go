@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
@@ -94,7 +95,7 @@ func summary(first *inventory.Services, devices []lbconfig.Device) map[string]st
 type unreadableError struct{ why error }
 
 func (e unreadableError) Error() string {
-	return fmt.Sprintf("the Secret %s cannot be used: %v; fix: `drover apply` writes it anew", lbconfig.SecretName, e.why)
+	return diag.FixInline.Join(fmt.Sprintf("the Secret %s cannot be used: %v", lbconfig.SecretName, e.why), "`drover apply` writes it anew")
 }
 
 // liveSettings returns the settings in the cluster. They are zero if there is no Secret, and with an unreadableError.
@@ -194,8 +195,8 @@ func checkRepair(ctx context.Context, api *kube.Client, masters cluster.Masters,
 	}
 	for _, s := range services {
 		if i := slices.IndexFunc(s.Addresses, func(a netip.Addr) bool { return !kept[a] }); i >= 0 {
-			return fmt.Errorf("the Secret cannot be read, and the Service %s has %s, which no services block has in both its addresses and its partition; "+
-				"fix: correct the inventory or, to write the settings anyway, run `kubectl delete secret -n kube-system %s`", s.Key, s.Addresses[i], lbconfig.SecretName)
+			return diag.FixInline.Wrap(fmt.Errorf("the Secret cannot be read, and the Service %s has %s, which no services block has in both its addresses and its partition", s.Key, s.Addresses[i]),
+				fmt.Sprintf("correct the inventory or, to write the settings anyway, run `kubectl delete secret -n kube-system %s`", lbconfig.SecretName))
 		}
 	}
 	return nil
@@ -212,8 +213,8 @@ func stranded(services []Service, live, wanted []lbconfig.Device) error {
 			address := s.AddressOn(before)
 			keeps := func(d lbconfig.Device) bool { return d.Contains(address) && d.Partition == before.Partition }
 			if address.IsValid() && !slices.ContainsFunc(heirs(before, live, wanted), keeps) {
-				return fmt.Errorf("the Service %s has %s in the partition %s of %s, and the inventory takes that away; "+
-					"fix: keep the address and the partition in the services block, or delete the Service first", s.Key, address, before.Partition, before.Name)
+				return diag.FixInline.Wrap(fmt.Errorf("the Service %s has %s in the partition %s of %s, and the inventory takes that away", s.Key, address, before.Partition, before.Name),
+					"keep the address and the partition in the services block, or delete the Service first")
 			}
 		}
 	}

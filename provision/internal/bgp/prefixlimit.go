@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -25,10 +26,11 @@ func cutOff(want Peering, sessions []Session) []Finding {
 	if len(hosts) == 0 {
 		return nil
 	}
-	return []Finding{{Kind: PrefixLimit, Text: fmt.Sprintf(
-		"the BIG-IP cut off %s at its prefix limit: the usual cause are services with externalTrafficPolicy: Local, which are announced individually; "+
-			"fix: it needs the line \"neighbor %s maximum-prefix %d warning-only\". Then enter \"clear ip bgp\" with each host's address there",
-		listing.Short(hosts, 3), want.Group(), want.MaxPrefix())}}
+	what := fmt.Sprintf("the BIG-IP cut off %s at its prefix limit: the usual cause are services with externalTrafficPolicy: Local, which are announced individually",
+		listing.Short(hosts, 3))
+	fix := fmt.Sprintf("it needs the line \"neighbor %s maximum-prefix %d warning-only\". Then enter \"clear ip bgp\" with each host's address there",
+		want.Group(), want.MaxPrefix())
+	return []Finding{{Kind: PrefixLimit, Text: diag.FixInline.Join(what, fix)}}
 }
 
 // Crowded returns a finding for each host from which a BIG-IP receives more BGP prefixes than the cluster should

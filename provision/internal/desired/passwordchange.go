@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/bgp"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/facts"
@@ -89,7 +90,7 @@ func (p Passwords) OfBigIP(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 			}
 			err = before.peeredWith(f5.PeerAddress).renewed(ctx, w, "the hosts' new sessions with "+f5.Name, limit, func(s bgp.Session) bool { return s.Peer == f5.PeerAddress })
 			if err != nil && f5.Manage == inventory.ManageManual {
-				return fmt.Errorf("%w\n  fix: %s; then check with `drover bgp status`, and run this command again for further BIG-IPs", err, p.ByHand(f5))
+				return diag.WithFix(err, fmt.Sprintf("%s; then check with `drover bgp status`, and run this command again for further BIG-IPs", p.ByHand(f5)))
 			}
 			return err
 		},
@@ -240,8 +241,9 @@ func (p Passwords) whileOthersServe(ctx context.Context, w resource.Env, f5 inve
 		},
 	}, w.Waiting)
 	if err != nil && lacking != "" {
-		err = fmt.Errorf("the password of %s was not changed: %w\n  fix: `drover bgp status` says why. If the password of %[3]s is to change too, "+
-			"run `drover bgp password %[3]s` first. --allow-outage goes on regardless", f5.Name, err, lacking)
+		err = diag.WithFix(fmt.Errorf("the password of %s was not changed: %w", f5.Name, err),
+			fmt.Sprintf("`drover bgp status` says why. If the password of %s is to change too, "+
+				"run `drover bgp password %[1]s` first. --allow-outage goes on regardless", lacking))
 	}
 	return have, err
 }

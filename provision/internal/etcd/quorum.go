@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/droverctl/drover/inventory/diag"
 )
 
 // Quorum counts the voting members of an etcd cluster, to decide whether a majority is available. Learners do not
@@ -126,7 +128,7 @@ func (s Status) CannotLose(masters, done string, cause error, fix string) error 
 	if trouble := s.Err(); trouble != nil {
 		cause = fmt.Errorf("%w (now %v)", cause, trouble)
 	}
-	return fmt.Errorf("%s cannot be %s: %w\n  fix: %s", masters, done, cause, fix)
+	return diag.WithFix(fmt.Errorf("%s cannot be %s: %w", masters, done, cause), fix)
 }
 
 // Err returns nil if all members are healthy and follow the same leader in the same cluster, and

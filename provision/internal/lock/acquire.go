@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/droverctl/drover/inventory/diag"
 )
 
 // Request holds the parameters for acquiring the cluster lock. A drover run acquires it by writing a claim
@@ -63,7 +65,8 @@ func (f Fleet) acquire(ctx context.Context, r Request) (*Lease, error) {
 			return nil, &NoQuorumError{Have: len(won), Of: max(len(f.Declared), len(f.Actual)), Errs: slices.Concat(errs, rejections, f.Unreachable)}
 		}
 		if len(r.Break) > 0 && (rival != nil || top >= epoch) {
-			return nil, errors.New("the fleet's lock was taken by another drover just now, and is not broken\n  fix: check the holder with `drover lock show`, and decide again")
+			return nil, diag.WithFix(errors.New("the fleet's lock was taken by another drover just now, and is not broken"),
+				"check the holder with `drover lock show`, and decide again")
 		}
 		if top >= epoch {
 			epoch = top + 1

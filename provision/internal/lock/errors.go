@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 )
 
@@ -22,8 +23,8 @@ func (e *BusyError) Error() string {
 	if e.Waited >= time.Second {
 		waited = fmt.Sprintf(" (waited %s)", e.Waited.Round(time.Second))
 	}
-	return fmt.Sprintf("the fleet's lock is held%s: %s\n  fix: wait for it with --lock-wait=10m; `drover lock show` shows its state; if that drover is gone for good, `drover lock break`",
-		waited, e.Describe())
+	return diag.FixBelow.Join(fmt.Sprintf("the fleet's lock is held%s: %s", waited, e.Describe()),
+		"wait for it with --lock-wait=10m; `drover lock show` shows its state; if that drover is gone for good, `drover lock break`")
 }
 
 // Describe returns the claim's owner, command, age and remaining lease as text.
@@ -39,7 +40,8 @@ func (e Entry) Describe() string {
 type LostError struct{ Why string }
 
 func (e *LostError) Error() string {
-	return fmt.Sprintf("the fleet's lock was lost: %s: nothing more is changed\n  fix: see `drover lock show`, and run it again when the lock is free: it goes on from here", e.Why)
+	return diag.FixBelow.Join(fmt.Sprintf("the fleet's lock was lost: %s: nothing more is changed", e.Why),
+		"see `drover lock show`, and run it again when the lock is free: it goes on from here")
 }
 
 // Immediately marks the error as one that cancels running changes without a grace period.
@@ -60,12 +62,14 @@ func (e *NoQuorumError) Error() string {
 	}
 	fix := ""
 	if unreachable {
-		fix = "\n  fix: bring one of the others back: etcd needs more than half of them as well. If they are gone for good, `drover etcd recover --lost NAME…` goes on without them"
-		for i, text := range why {
-			why[i], _, _ = strings.Cut(text, "\n  fix: ")
+		fix = "bring one of the others back: etcd needs more than half of them as well. If they are gone for good, `drover etcd recover --lost NAME…` goes on without them"
+		for i := range why {
+			for found := true; found; { // an error may quote another that has a fix too
+				why[i], _, found = diag.FixBelow.Cut(why[i])
+			}
 		}
 	}
-	return fmt.Sprintf("cannot lock the cluster: %d of %d masters answered, and a majority is needed: %s%s", e.Have, e.Of, strings.Join(why, "; "), fix)
+	return diag.FixBelow.Join(fmt.Sprintf("cannot lock the cluster: %d of %d masters answered, and a majority is needed: %s", e.Have, e.Of, strings.Join(why, "; ")), fix)
 }
 
 func (e *NoQuorumError) Unwrap() []error { return e.Errs }

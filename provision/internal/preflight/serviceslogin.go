@@ -11,7 +11,7 @@ func servicesLogin(r checkInput) diag.Problems {
 	var all diag.Problems
 	for _, f5 := range r.Cluster.ServingBigIPs() {
 		if err := r.ServicesLogins[f5.Name]; err != nil {
-			why, fix, _ := strings.Cut(strings.TrimPrefix(err.Error(), f5.Name+": "), "; fix: ")
+			why, fix, _ := diag.FixInline.Cut(strings.TrimPrefix(err.Error(), f5.Name+": "))
 			all = append(all, diag.Problem{
 				Host: f5.Name, Severity: diag.Error, At: f5.Services.Where.Block.Ptr(),
 				Measured: "its partition cannot be read", Wanted: "a login that can read the partition",

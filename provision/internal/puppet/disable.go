@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
@@ -91,7 +92,8 @@ type BusyError struct {
 }
 
 func (e *BusyError) Error() string {
-	return fmt.Sprintf("%s: Puppet's agent is running, so nothing was changed: %v\n  fix: check what delays it (`puppet agent` on the host, its log), or let drover wait longer: puppet { wait = \"30m\" }", e.Host, e.Err)
+	return diag.FixBelow.Join(fmt.Sprintf("%s: Puppet's agent is running, so nothing was changed: %v", e.Host, e.Err),
+		"check what delays it (`puppet agent` on the host, its log), or let drover wait longer: puppet { wait = \"30m\" }")
 }
 
 func (e *BusyError) Unwrap() error { return e.Err }

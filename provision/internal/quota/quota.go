@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -18,7 +19,7 @@ import (
 const Alarm = "etcd raises NOSPACE, so the cluster can be read but not changed"
 
 // AlarmWithFix is Alarm for commands that have not read the sizes.
-const AlarmWithFix = Alarm + "; fix: `drover etcd defrag`"
+const AlarmWithFix = Alarm + string(diag.FixInline) + "`drover etcd defrag`"
 
 // MakeRoom is the fix if objects fill the database.
 const MakeRoom = "delete objects that are not needed, or raise quota-backend-bytes in the extra_args of the inventory's etcd block and run " +
@@ -106,6 +107,6 @@ func Problem(m etcd.MemberStatus, alarm bool, o Objects) string {
 	if o.bytes()*3 >= m.DBQuota*2 { // with etcd's own overhead, a defragmentation would leave it near the quota
 		fix = MakeRoom
 	}
-	return fmt.Sprintf("%s: %s; %s are free pages, and %s objects and their history; %s; fix: %s",
-		what, Size(m), listing.Bytes(m.DBSize-m.DBInUse), listing.Bytes(m.DBInUse), o, fix)
+	return diag.FixInline.Join(fmt.Sprintf("%s: %s; %s are free pages, and %s objects and their history; %s",
+		what, Size(m), listing.Bytes(m.DBSize-m.DBInUse), listing.Bytes(m.DBInUse), o), fix)
 }

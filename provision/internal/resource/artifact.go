@@ -202,8 +202,8 @@ func (a Artifact) digestMismatch(way fanout.Source) string {
   exit %d`, a.URL, way.From, a.Sum(), fanout.ExitCorrupt)
 	}
 	return fmt.Sprintf(`  echo "%s has digest sha256:$sum, wanted sha256:%s" >&2
-  echo "  fix: "%s >&2
-  exit 1`, a.URL, a.Sum(), host.Quote(artifact.DigestFix))
+  echo "  %s"%s >&2
+  exit 1`, a.URL, a.Sum(), diag.FixLabel, host.Quote(artifact.DigestFix))
 }
 
 // uploadPath returns where drover uploads the file. A file left by an interrupted upload is replaced by

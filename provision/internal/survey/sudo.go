@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 )
 
@@ -34,11 +35,11 @@ func Unlogged(ctx context.Context, h host.Reader, secrets string) error {
 	logs, err := sudoLogs(listed.Body)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s %s, and it is not known whether sudo logs input and output there: %w\n  fix: %s",
-			h.Name(), secrets, err, SudoListFix(login))
+		return diag.WithFix(fmt.Errorf("%s %s, and it is not known whether sudo logs input and output there: %w", h.Name(), secrets, err),
+			SudoListFix(login))
 	case len(logs) > 0:
-		return fmt.Errorf("%s %s, and sudo logs input and output there (%s)\n  fix: %s",
-			h.Name(), secrets, strings.Join(logs, ", "), SudoFix(login, logs))
+		return diag.WithFix(fmt.Errorf("%s %s, and sudo logs input and output there (%s)", h.Name(), secrets, strings.Join(logs, ", ")),
+			SudoFix(login, logs))
 	}
 	return nil
 }

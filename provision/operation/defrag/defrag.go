@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
@@ -44,11 +45,12 @@ func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("the member %s is left out, as it %s. If it is full, it raises the alarm again: then repeat this command",
 				m, cmp.Or(m.Trouble(), "is a learner")))
 		case !probed:
-			return nil, fmt.Errorf("nothing is defragmented while the free disk space of %s cannot be read\n  fix: make it reachable over SSH, as a master of the inventory", m)
+			return nil, diag.WithFix(fmt.Errorf("nothing is defragmented while the free disk space of %s cannot be read", m),
+				"make it reachable over SSH, as a master of the inventory")
 		default:
 			if err := s.CanStop(m.Name); err != nil {
-				return nil, fmt.Errorf("%s cannot be defragmented, as it answers no request meanwhile: %w\n"+
-					"  fix: bring the other members back; one that an interrupted run left defragmenting answers again by itself", m, err)
+				return nil, diag.WithFix(fmt.Errorf("%s cannot be defragmented, as it answers no request meanwhile: %w", m, err),
+					"bring the other members back; one that an interrupted run left defragmenting answers again by itself")
 			}
 			members = append(members, m)
 		}
@@ -69,7 +71,8 @@ func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 // intact returns an error if a member raises CORRUPT.
 func intact(s etcd.Status) error {
 	if m, raised := s.Raising(etcd.Corrupt); raised {
-		return fmt.Errorf("%s raises CORRUPT: its data differ from those of the other members, which a defragmentation does not mend\n  fix: see `drover help recovery`", m)
+		return diag.WithFix(fmt.Errorf("%s raises CORRUPT: its data differ from those of the other members, which a defragmentation does not mend", m),
+			"see `drover help recovery`")
 	}
 	return nil
 }
@@ -79,6 +82,6 @@ func withQuorum(disputed error) error {
 	if disputed == nil {
 		return nil
 	}
-	return fmt.Errorf("nothing is defragmented without etcd's quorum: %w\n"+
-		"  fix: `drover status` tells why; a member that an interrupted run left defragmenting answers again by itself", disputed)
+	return diag.WithFix(fmt.Errorf("nothing is defragmented without etcd's quorum: %w", disputed),
+		"`drover status` tells why; a member that an interrupted run left defragmenting answers again by itself")
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/etcd"
@@ -136,8 +137,8 @@ func checkDisk(ctx context.Context, master host.Reader, inUse int64) error {
 	})
 	// The copy's pages are filled to nine tenths. etcd stops if it cannot allocate its next log file, of 64 MB.
 	if need := inUse + inUse/8 + 128<<20; err == nil && free < need {
-		return fmt.Errorf("%s has %s free for %s, and a defragmentation needs %s\n  fix: make room on that disk, and run `drover etcd defrag` again",
-			master.Name(), listing.Bytes(free), manifests.EtcdDataDir, listing.Bytes(need))
+		return diag.WithFix(fmt.Errorf("%s has %s free for %s, and a defragmentation needs %s", master.Name(), listing.Bytes(free), manifests.EtcdDataDir, listing.Bytes(need)),
+			"make room on that disk, and run `drover etcd defrag` again")
 	}
 	return err
 }
@@ -165,7 +166,7 @@ func allowWrites(planned etcd.Status, after plan.ID) resource.Step {
 		if err != nil || !full && !quota.Near(fullest) {
 			return err
 		}
-		text := fmt.Sprintf("%s; %s\n  fix: %s", quota.Size(fullest), quota.AskObjects(ctx, r.Cluster), quota.MakeRoom)
+		text := diag.FixBelow.Join(fmt.Sprintf("%s; %s", quota.Size(fullest), quota.AskObjects(ctx, r.Cluster)), quota.MakeRoom)
 		if full {
 			return errors.New("etcd is still full: " + text)
 		}

@@ -49,7 +49,7 @@ func (r *recovering) check() error {
 		return err
 	}
 	if r.goesOn && name != latest.Survivor {
-		return fmt.Errorf("this recovery was begun on %s\n  fix: add --survivor %[1]s", latest.Survivor)
+		return diag.WithFix(fmt.Errorf("this recovery was begun on %s", latest.Survivor), fmt.Sprintf("add --survivor %s", latest.Survivor))
 	}
 	r.survivor, _ = r.in.Cluster.Host(name)
 	if _, reached := r.in.Observed.Probes[name]; !reached || r.survivor.Role != inventory.RoleMaster {
@@ -64,8 +64,8 @@ func (r *recovering) check() error {
 // checkLost refuses unless the quorum is gone, and all masters that were not reached are named and silent.
 func (r *recovering) checkLost() error {
 	if r.hasQuorum() {
-		return fmt.Errorf("etcd has its quorum (%s), so there is nothing to recover\n  fix: `drover node remove NAME --unreachable` removes a master that is gone, and `drover node replace NAME` replaces it",
-			r.in.Observed.Etcd.Status.Quorum())
+		return diag.WithFix(fmt.Errorf("etcd has its quorum (%s), so there is nothing to recover", r.in.Observed.Etcd.Status.Quorum()),
+			"`drover node remove NAME --unreachable` removes a master that is gone, and `drover node replace NAME` replaces it")
 	}
 	for _, name := range r.Lost {
 		probe, reached := r.in.Observed.Probes[name]
@@ -73,7 +73,8 @@ func (r *recovering) checkLost() error {
 		switch {
 		case before:
 		case reached && (identity.HasNote(probe) || identity.HasEtcdData(probe)):
-			return fmt.Errorf("%s is not lost: drover has logged in there\n  fix: if its etcd has stopped, `drover apply` starts it; if it is beyond repair, power it off", name)
+			return diag.WithFix(fmt.Errorf("%s is not lost: drover has logged in there", name),
+				"if its etcd has stopped, `drover apply` starts it; if it is beyond repair, power it off")
 		case !reached && !slices.ContainsFunc(r.seen.Gone, func(m observed.Gone) bool { return m.Name == name }):
 			return fmt.Errorf("neither the inventory nor the cluster has a master %q", name)
 		}
@@ -84,9 +85,11 @@ func (r *recovering) checkLost() error {
 		switch {
 		case before && at == m.Address: // it is no member of this etcd
 		case m.Sign.Sure:
-			return fmt.Errorf("%s is not lost: %s\n  fix: repair it, or power it off for good; if it is a new, empty machine, let drover log in there", m.Name, m.Sign.Text)
+			return diag.WithFix(fmt.Errorf("%s is not lost: %s", m.Name, m.Sign.Text),
+				"repair it, or power it off for good; if it is a new, empty machine, let drover log in there")
 		case !slices.Contains(r.Lost, m.Name) && (r.From == nil || listed && r.in.Unreachable[m.Name] != nil):
-			return fmt.Errorf("%s (%s) does not answer, and is not named as lost\n  fix: bring it back or, if it is gone for good, add it to --lost", m.Name, m.Address)
+			return diag.WithFix(fmt.Errorf("%s (%s) does not answer, and is not named as lost", m.Name, m.Address),
+				"bring it back or, if it is gone for good, add it to --lost")
 		case m.Sign.Text != "" && !r.PoweredOff:
 			r.p.Problems = append(r.p.Problems, diag.Problem{Summary: fmt.Sprintf("%s may still run: %s", m.Name, m.Sign.Text), Override: "--powered-off"})
 		}
@@ -109,10 +112,10 @@ func (r *recovering) findSurvivor() (string, error) {
 	}
 	switch {
 	case len(left) == 0:
-		return "", errors.New("no master is left that has etcd's data\n  fix: `drover etcd recover --from FILE` restores a backup")
+		return "", diag.WithFix(errors.New("no master is left that has etcd's data"), "`drover etcd recover --from FILE` restores a backup")
 	case 2*len(left) > voters:
-		return "", fmt.Errorf("%s of %d masters still have etcd's data, which is enough for a quorum\n  fix: `drover apply` starts their etcd; if the data of one are damaged, power it off and add it to --lost",
-			strings.Join(left, ", "), voters)
+		return "", diag.WithFix(fmt.Errorf("%s of %d masters still have etcd's data, which is enough for a quorum", strings.Join(left, ", "), voters),
+			"`drover apply` starts their etcd; if the data of one are damaged, power it off and add it to --lost")
 	case slices.Contains(left, r.Survivor):
 		return r.Survivor, nil
 	case r.Survivor != "":
@@ -129,7 +132,8 @@ func furthest(names []string, s etcd.Status) (best string, err error) {
 	for _, name := range names {
 		i := slices.IndexFunc(s.Members, func(m etcd.MemberStatus) bool { return m.Name == name && m.Err == nil })
 		if i < 0 {
-			return "", fmt.Errorf("it is not known which of %s has the newest data, because etcd on %s does not answer\n  fix: name the one that ran last, with --survivor NAME", strings.Join(names, ", "), name)
+			return "", diag.WithFix(fmt.Errorf("it is not known which of %s has the newest data, because etcd on %s does not answer", strings.Join(names, ", "), name),
+				"name the one that ran last, with --survivor NAME")
 		}
 		if index := s.Members[i].RaftIndex; best == "" || index > most {
 			best, most = name, index
@@ -141,12 +145,13 @@ func furthest(names []string, s etcd.Status) (best string, err error) {
 // findTarget returns the master that the backup is restored on. Data that may be newer are only replaced on request.
 func (r *recovering) findTarget() (string, error) {
 	if left := r.withData(); len(left) > 0 && !r.goesOn && r.Survivor == "" {
-		return "", fmt.Errorf("%s still has etcd's data, which are probably newer than the backup\n  fix: `drover etcd recover --lost NAME…` recovers from them; if they are damaged, add --survivor %[1]s, which sets them aside", left[0])
+		return "", diag.WithFix(fmt.Errorf("%s still has etcd's data, which are probably newer than the backup", left[0]),
+			fmt.Sprintf("`drover etcd recover --lost NAME…` recovers from them; if they are damaged, add --survivor %s, which sets them aside", left[0]))
 	}
 	if name := r.target(r.seen.Listed); name != "" {
 		return name, nil
 	}
-	return "", errors.New("no master is left to restore the backup on\n  fix: put an empty machine into the inventory as a master")
+	return "", diag.WithFix(errors.New("no master is left to restore the backup on"), "put an empty machine into the inventory as a master")
 }
 
 // checkBackup refuses a backup that does not fit the hosts.
@@ -156,18 +161,19 @@ func (r *recovering) checkBackup() error {
 	case file.Manifest.Cluster != r.in.Cluster.Name || file.Manifest.UID != state.UID:
 		return fmt.Errorf("the backup is of the cluster %q (%s), not of %q (%s)", file.Manifest.Cluster, file.Manifest.UID, r.in.Cluster.Name, state.UID)
 	case stored != "" && !versions.IsPatch(stored, runs) && !versions.IsNextMinor(stored, runs): // as in an upgrade
-		return fmt.Errorf("the backup was made by etcd %s, and %s would run etcd %s\n"+
-			"  fix: use a backup that etcd %s has made; for masters that are installed anew, write a version of %[1]s into the inventory's etcd block",
-			versions.Minor(stored), r.survivor.Name, runs, versions.Minor(runs))
+		return diag.WithFix(fmt.Errorf("the backup was made by etcd %s, and %s would run etcd %s", versions.Minor(stored), r.survivor.Name, runs),
+			fmt.Sprintf("use a backup that etcd %s has made; for masters that are installed anew, write a version of %s into the inventory's etcd block",
+				versions.Minor(runs), versions.Minor(stored)))
 	}
 	for _, f := range trust.Files() {
 		if have := state.Probes[r.survivor.Name].Files[f.Path].SHA256; have != "" && have != file.Keys.Digest(f.Path) {
-			return fmt.Errorf("%s has another %s than the backup, and a key is never overwritten\n  fix: use a backup that was taken since the keys were rotated, or an empty machine", r.survivor.Name, f.Path)
+			return diag.WithFix(fmt.Errorf("%s has another %s than the backup, and a key is never overwritten", r.survivor.Name, f.Path),
+				"use a backup that was taken since the keys were rotated, or an empty machine")
 		}
 	}
 	if ahead := r.withNewerCA(); len(ahead) > 0 {
-		return fmt.Errorf("the backup is from before the CAs were rotated, and its API would refuse the kubelets of %s\n"+
-			"  fix: use a newer backup. If there is none, `drover reset` these nodes first: `drover apply` adds them again afterwards", listing.Short(ahead, 5))
+		return diag.WithFix(fmt.Errorf("the backup is from before the CAs were rotated, and its API would refuse the kubelets of %s", listing.Short(ahead, 5)),
+			"use a newer backup. If there is none, `drover reset` these nodes first: `drover apply` adds them again afterwards")
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
@@ -78,8 +79,8 @@ func (r *removing) checkMasters() error {
 	all := strings.Join(names, ", ")
 	status, members := r.in.Observed.Etcd.Status, r.in.Observed.Etcd.Members
 	if err := r.in.Observed.Etcd.Disputed; err != nil {
-		return fmt.Errorf("%s cannot be removed: no quorum of etcd confirms its member list: %w\n"+
-			"  fix: bring etcd's members back: `drover status` says how, and what to do if they are gone for good", all, err)
+		return diag.WithFix(fmt.Errorf("%s cannot be removed: no quorum of etcd confirms its member list: %w", all, err),
+			"bring etcd's members back: `drover status` says how, and what to do if they are gone for good")
 	}
 	for i := range r.p.Leaving {
 		if n := &r.p.Leaving[i]; n.Master {
@@ -122,14 +123,16 @@ func (r *removing) refuseLeaving(all string, status etcd.Status) error {
 	}
 	// The rest of the removal needs an API server.
 	if err := r.in.Observed.API.Serving; err != nil {
-		return fmt.Errorf("%s cannot be removed: no other API server is ready: %w\n  fix: bring back one of those, for instance with `drover apply`", all, err)
+		return diag.WithFix(fmt.Errorf("%s cannot be removed: no other API server is ready: %w", all, err),
+			"bring back one of those, for instance with `drover apply`")
 	}
 	return nil
 }
 
 // lastMasterError returns the refusal to remove the last master.
 func lastMasterError(all string) error {
-	return fmt.Errorf("%s cannot be removed: no other master is left, and its etcd holds all data of the cluster\n  fix: have another master join first, or end the whole cluster with `drover reset`", all)
+	return diag.WithFix(fmt.Errorf("%s cannot be removed: no other master is left, and its etcd holds all data of the cluster", all),
+		"have another master join first, or end the whole cluster with `drover reset`")
 }
 
 // quorumError returns the refusal of a removal that would cost etcd its quorum.

@@ -28,8 +28,8 @@ func (r *removing) findPreviousMachines() error {
 		}
 		node, m := r.in.Observed.Node(h.Name), r.in.Observed.Machines[h.Name]
 		if node.Master || h.Role == inventory.RoleMaster || slices.Contains(r.in.Observed.Masters, h.Name) {
-			return fmt.Errorf("%s is a master in the cluster and cannot be replaced as a kube-node: nothing was touched\n"+
-				"  fix: keep its kube_master block and run `drover node replace %[1]s`; or `drover node remove %[1]s` first, and add it as a node", h.Name)
+			return diag.WithFix(fmt.Errorf("%s is a master in the cluster and cannot be replaced as a kube-node: nothing was touched", h.Name),
+				fmt.Sprintf("keep its kube_master block and run `drover node replace %s`; or `drover node remove %[1]s` first, and add it as a node", h.Name))
 		}
 		if m.Err != nil {
 			return m.Err

@@ -87,8 +87,8 @@ func (r *resetting) remainingEtcd() (string, error) {
 		return "", fmt.Errorf("not reset: etcd would lose its quorum: now %s; without %s, %s. "+
 			"Reset fewer masters at once, or the whole cluster (`drover reset`)", before, all, after)
 	case state.Etcd.Disputed != nil: // no quorum has confirmed the member list
-		return "", fmt.Errorf("not reset: whether etcd would keep its quorum without %s is not known: %w\n"+
-			"  fix: `drover status` says how to mend etcd", all, state.Etcd.Disputed)
+		return "", diag.WithFix(fmt.Errorf("not reset: whether etcd would keep its quorum without %s is not known: %w", all, state.Etcd.Disputed),
+			"`drover status` says how to mend etcd")
 	}
 	leaves := map[uint64]bool{}
 	for i := range r.masters {

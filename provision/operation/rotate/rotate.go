@@ -111,8 +111,8 @@ func checkMasters(in operation.Input) error {
 		}
 	}
 	if err := errors.Join(in.Observed.API.Err, in.Observed.API.NodesErr, in.Observed.API.Kubeconfigs.Err, in.Observed.Etcd.Err); err != nil {
-		return fmt.Errorf("no key is rotated while the cluster cannot be asked: %w\n"+
-			"  fix: `drover apply` starts what has stopped, also during a rotation; then run this again", err)
+		return diag.WithFix(fmt.Errorf("no key is rotated while the cluster cannot be asked: %w", err),
+			"`drover apply` starts what has stopped, also during a rotation; then run this again")
 	}
 	return nil
 }
@@ -205,7 +205,8 @@ func (s *stage) planPods(away []string) error {
 	which := fmt.Sprintf("%d (%s). The annotation %s=true exempts a pod", len(due), listing.Short(names, 3), kube.KeepRunningAnnotation)
 	switch {
 	case s.SkipPods && s.at.Stage == trust.Waiting && !s.waits():
-		return fmt.Errorf("the old key stays, because pods have to be restarted first: %s\n  fix: restart them, or run this without --skip-pods", which)
+		return diag.WithFix(fmt.Errorf("the old key stays, because pods have to be restarted first: %s", which),
+			"restart them, or run this without --skip-pods")
 	case s.SkipPods:
 		s.warnOnce("in the stage \"waiting\", restart the pods that mount a token or the CA: " + which)
 		return nil

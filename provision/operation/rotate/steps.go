@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/access"
 	"github.com/droverctl/drover/provision/internal/cluster"
@@ -152,8 +153,8 @@ func (s *stage) planSnapshots() {
 				return plan.State{"with the old key": "none"}, nil
 			},
 			Perform: func(_ context.Context, _ resource.Env, c plan.Change) error {
-				return fmt.Errorf("the old key stays, because snapshots on %s need it\n  fix: delete %s and the older ones there, or pass --now",
-					m.Name, c.Before["with the old key"])
+				return diag.WithFix(fmt.Errorf("the old key stays, because snapshots on %s need it", m.Name),
+					fmt.Sprintf("delete %s and the older ones there, or pass --now", c.Before["with the old key"]))
 			},
 		})
 	}

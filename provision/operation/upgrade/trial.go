@@ -84,7 +84,7 @@ func (u *upgrading) trial(move versions.Move) (steps []resource.Resource, _ erro
 	step := resource.Once(id, nil, plan.State{"takes all settings": "yes"}, needs, func(ctx context.Context, w resource.Env) error {
 		problems, err := try(ctx, w, master, trial.Trial{Version: move.To, Dir: resource.OptDir, Uses: uses}, objects)
 		if err != nil {
-			return fmt.Errorf("it is not known what survives the upgrade: %w\n  fix: --skip-trial goes on without knowing", err)
+			return diag.WithFix(fmt.Errorf("it is not known what survives the upgrade: %w", err), "--skip-trial goes on without knowing")
 		}
 		var lines []string
 		for _, p := range problems {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/identity"
@@ -118,8 +119,8 @@ func (u *upgrading) checkKubelets() error {
 	for _, n := range u.in.Observed.API.Nodes {
 		_, reached := u.in.Observed.Probes[n.Name]
 		if has := strings.TrimPrefix(n.Kubelet, "v"); !reached && has != "" && !versions.WorksWith(has, u.minor.To) {
-			return fmt.Errorf("%s is left out, and its kubelet %s does not work with API servers of %s\n"+
-				"  fix: make it reachable, or `drover node remove %[1]s --unreachable`", n.Name, has, u.minor.To)
+			return diag.WithFix(fmt.Errorf("%s is left out, and its kubelet %s does not work with API servers of %s", n.Name, has, u.minor.To),
+				fmt.Sprintf("make it reachable, or `drover node remove %s --unreachable`", n.Name))
 		}
 	}
 	return nil
@@ -176,8 +177,8 @@ func (u *upgrading) checkPreconditions() error {
 	for _, h := range in.Cluster.Hosts() {
 		switch unreachable := in.Unreachable[h.Name] != nil; {
 		case unreachable && h.Role == inventory.RoleMaster:
-			return fmt.Errorf("nothing is upgraded while the master %s cannot be reached\n"+
-				"  fix: bring it back; if it is gone for good, `drover node replace %[1]s`", h.Name)
+			return diag.WithFix(fmt.Errorf("nothing is upgraded while the master %s cannot be reached", h.Name),
+				fmt.Sprintf("bring it back; if it is gone for good, `drover node replace %s`", h.Name))
 		// The host lacks this cluster's membership file, or the API lists no Node for it.
 		case !unreachable && !versions.IsMember(in.Cluster, in.Observed.Probes[h.Name]), in.Observed.API.NodesErr == nil && in.Observed.Node(h.Name).Name == "":
 			return fmt.Errorf("%s is not part of the cluster yet: run `drover apply` first, then upgrade", h.Name)
@@ -199,8 +200,8 @@ func (u *upgrading) checkPreconditions() error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("nothing is upgraded while etcd cannot do without one of its members: %w\n"+
-			"  fix: `drover status` shows what is wrong, and `drover apply` starts what has stopped", err)
+		return diag.WithFix(fmt.Errorf("nothing is upgraded while etcd cannot do without one of its members: %w", err),
+			"`drover status` shows what is wrong, and `drover apply` starts what has stopped")
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
+	"github.com/droverctl/drover/inventory/diag"
 )
 
 // This file checks that this machine can run a lab, which consists of systemd-nspawn machines and a virtual
@@ -30,7 +31,7 @@ func (e Error) Error() string {
 	var b strings.Builder
 	b.WriteString("this machine cannot run the lab yet:")
 	for _, o := range e {
-		fmt.Fprintf(&b, "\n  - %s\n    fix: %s", o.What, o.Fix)
+		fmt.Fprintf(&b, "\n  - %s\n    %s", o.What, diag.FixLabel+o.Fix)
 	}
 	return b.String()
 }
