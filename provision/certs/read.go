@@ -88,7 +88,7 @@ func script(h inventory.Host, root string) string {
 }
 
 func look(ctx context.Context, h host.Reader, script string) (found, error) {
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script)})
+	res, err := h.Probe(ctx, host.Script{Text: script}.Cmd())
 	if err != nil {
 		return found{}, err
 	}

@@ -2,7 +2,6 @@ package resource
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
@@ -26,7 +25,7 @@ func (w Env) RunLast(ctx context.Context, h host.Writer, script string, limit ti
 	if w.InlineProbe != nil {
 		text += host.Then(w.InlineProbe.Script)
 	}
-	res, err := h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(text), Limit: limit})
+	res, err := h.Run(ctx, host.Script{Text: text, Limit: limit}.Cmd())
 	if w.InlineProbe != nil && err == nil {
 		res.Stdout, w.InlineProbe.Output = facts.Printed(res.Stdout)
 	}

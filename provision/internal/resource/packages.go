@@ -64,7 +64,7 @@ func (p Packages) Apply(ctx context.Context, w Env, c plan.Change) error {
 	if err != nil {
 		return err
 	}
-	_, err = h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(wrapScript(p.script(c.Before))), Limit: installLimit})
+	_, err = h.Run(ctx, host.Script{Text: wrapScript(p.script(c.Before)), Limit: installLimit}.Cmd())
 	if err != nil {
 		return fmt.Errorf("installing packages: %w", err)
 	}

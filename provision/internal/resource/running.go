@@ -114,7 +114,7 @@ func calicoRules(hostname string, needs []plan.ID) Step {
 			if err != nil {
 				return err
 			}
-			if _, err := h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(wrapScript(restartFelix))}); err != nil {
+			if _, err := h.Run(ctx, host.Script{Text: wrapScript(restartFelix)}.Cmd()); err != nil {
 				return err
 			}
 			return awaitRules(ctx, w, h, "Calico", felixLimit, func(r facts.Running) facts.Rules { return r.Calico })

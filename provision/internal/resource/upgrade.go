@@ -190,7 +190,7 @@ func (r rollback) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.
 			return "", err
 		}
 	}
-	res, err := h.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(wrapScript(r.switchBackScript())), Limit: time.Minute})
+	res, err := h.Run(ctx, host.Script{Text: wrapScript(r.switchBackScript()), Limit: time.Minute}.Cmd())
 	var programs []string
 	for nameAndVersion := range slices.Chunk(strings.Fields(string(res.Stdout)), 2) {
 		programs = append(programs, strings.Join(nameAndVersion, " "))

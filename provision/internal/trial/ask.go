@@ -73,7 +73,7 @@ func ask(ctx context.Context, master Runner, files map[string]string, questions 
 		b.WriteString("\n")
 	}
 	b.WriteString("echo '" + marker + "end'\n")
-	res, err := master.Run(ctx, host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(b.String()), Limit: 10 * time.Minute})
+	res, err := master.Run(ctx, host.Script{Text: b.String(), Limit: 10 * time.Minute}.Cmd())
 	if err != nil {
 		return err
 	}
