@@ -1,7 +1,6 @@
 package fleettest
 
 import (
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -105,24 +104,4 @@ func cordonOwners(fields any, manager string, applied, cordoned bool) []any {
 		all = append(all, object{"manager": manager, "operation": "Apply", "fieldsType": "FieldsV1", "fieldsV1": object{"f:spec": object{"f:unschedulable": object{}}}})
 	}
 	return all
-}
-
-// StopControllers simulates that no kube-controller-manager leads, or that one does again.
-func (cp *controlPlane) StopControllers(stopped bool) { cp.api.noControllers.Store(stopped) }
-
-// withCordonTaint returns a Node with the taint that the controller manager keeps on it while it is cordoned.
-func (a *api) withCordonTaint(node object) object {
-	const key = "node.kubernetes.io/unschedulable"
-	spec, _ := node["spec"].(object)
-	had, _ := spec["taints"].([]any)
-	taints := slices.DeleteFunc(slices.Clone(had), func(t any) bool { return t.(object)["key"] == key })
-	if spec["unschedulable"] == true {
-		taints = append(taints, object{"key": key, "effect": "NoSchedule"})
-	}
-	if len(taints) == len(had) || a.noControllers.Load() {
-		return node
-	}
-	node, spec = maps.Clone(node), maps.Clone(spec)
-	node["spec"], spec["taints"] = spec, taints
-	return node
 }
