@@ -74,7 +74,7 @@ are skipped, and the next run upgrades them.`,
 	flags.BoolVar(&o.Back, "back", false, "return to the versions from before the last upgrade, or to earlier ones in the inventory")
 	flags.BoolVar(&o.All, "all", false, "make all minor upgrades that wait, one after the other")
 	flags.Var((*viaFlag)(&o.Via), "via", "`releases` of Kubernetes for the minor versions on the way; implies --all")
-	flags.Var(limitFlag{&o.MaxUnavailable}, "max-unavailable", "how many `nodes` may be out of service at once: a number or a percentage")
+	flags.Var(limitFlag{&o.MaxUnavailable}, "max-unavailable", "how many `nodes` may be out of service at once: a number or a percentage; nodes that are not Ready count, Ready ones that you have cordoned do not")
 	flags.BoolVar(&o.OnlyTrial, "trial", false, "only find out what does not survive the next minor version")
 	flags.BoolVar(&o.SkipTrial, "skip-trial", false, "do not ask the new programs which settings they take")
 	flags.BoolVar(&o.NoDrain, "no-drain", false, "leave pods on their nodes, also for a minor version")
