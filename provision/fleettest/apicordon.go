@@ -7,8 +7,16 @@ import (
 
 // This file simulates what the controller manager does to a cordoned Node.
 
-// StopControllers simulates that no kube-controller-manager leads, or that one does again.
-func (cp *controlPlane) StopControllers(stopped bool) { cp.api.noControllers.Store(stopped) }
+// StopControllers simulates that no kube-controller-manager leads, or that one does again. The taints that it
+// has set stay meanwhile.
+func (cp *controlPlane) StopControllers(stopped bool) {
+	cp.api.mu.Lock()
+	defer cp.api.mu.Unlock()
+	for key, node := range cp.api.objects[nodes] {
+		cp.api.objects[nodes][key] = cp.api.withCordonTaint(node)
+	}
+	cp.api.noControllers.Store(stopped)
+}
 
 // withCordonTaint returns a Node with the taint that the controller manager keeps on it while it is cordoned.
 func (a *api) withCordonTaint(node object) object {
