@@ -3,8 +3,10 @@ package placement_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -96,16 +98,18 @@ func TestIdenticalIsExact(t *testing.T) {
 
 // In no order are fewer pods placed than promised, before and after the loss of a node, as far as
 // random orders and the worst known ones show. The worst order comes close to the result. The sets
-// are fixed, because an unlucky choice among equal nodes can exceed any margin. With the race
-// detector, which is ten times slower, only a few sets are tested.
+// are fixed, because an unlucky choice among equal nodes can exceed any margin. A day has a fifth of them, and
+// DROVER_SOAK all. With the race detector, which is ten times slower, only a few sets are tested.
 func TestNoOrderIsWorse(t *testing.T) {
-	sets := 30
-	if underRace {
+	first, sets := uint64(time.Now().Unix()/86400%5*6), uint64(6)
+	if os.Getenv("DROVER_SOAK") != "" {
+		first, sets = 0, 30
+	} else if underRace {
 		sets = 2
 	}
 	for name, draw := range map[string]drawSet{"ordinary": ordinarySet, "coarse": coarseSet} {
 		for _, seed := range []uint64{6, 7} {
-			for set := range uint64(sets) {
+			for set := first; set < first+sets; set++ {
 				r := rand.New(rand.NewPCG(seed, set))
 				noOrderIsWorse(t, r, draw, fmt.Sprintf("%s set %d of seed %d", name, set, seed))
 			}
