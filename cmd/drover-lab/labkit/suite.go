@@ -34,6 +34,8 @@ type Suite struct {
 	Binaries []string
 	// Labs lists every lab that the tests may create.
 	Labs []Lab
+	// Turns has the tests that are not part of every run. It may be nil.
+	Turns Turns
 	// Before records this machine's state before the tests. The returned function checks it after
 	// the labs are removed. It may be nil.
 	Before func() (after func() error, err error)
@@ -52,12 +54,13 @@ func (s Suite) unable() string {
 	return ""
 }
 
-// Need skips the test where labs cannot be made.
+// Need skips the test where labs cannot be made, or if it is another test's turn.
 func (s Suite) Need(t testing.TB) {
 	t.Helper()
 	if why := s.unable(); why != "" {
 		t.Skip(why)
 	}
+	s.Turns.test(t)
 }
 
 // Main is called from TestMain and returns the exit code. It runs the tests in a child process, so that this

@@ -212,7 +212,6 @@ var current struct {
 func begin(t testing.TB, l lab, s shape, flags ...string) *cluster {
 	t.Helper()
 	suite.Need(t)
-	inItsTurn(t)
 	current.Lock()
 	defer current.Unlock()
 	if current.c != nil {

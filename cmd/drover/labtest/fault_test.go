@@ -113,7 +113,6 @@ func disturbances() []disturbance {
 // moments; else some have, chosen by the seed.
 func TestDisturbedApplyGoesOn(t *testing.T) {
 	suite.Need(t)
-	inItsTurn(t)
 	r := rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 11))
 	s, want := undisturbed(t)
 	if !labkit.Soak() {

@@ -53,7 +53,7 @@ func TestNodesComeAndGo(t *testing.T) {
 	} {
 		if !t.Run(step.name, func(t *testing.T) {
 			if step.turn > 0 {
-				stepInTurn(t, step.turn-1, 2)
+				turns.Step(t, step.turn-1, 2)
 			}
 			step.do(t)
 		}) {

@@ -38,10 +38,10 @@ func TestPuppet(t *testing.T) {
 		{"what Puppet manages", p.managed},
 		{"a third node", func(t *testing.T) { p.third(t, full) }},
 		{"fragments that are gone", p.fragmentsGone},
-		{"timeouts", func(t *testing.T) { stepInTurn(t, 0, 4); p.timeouts(t, r) }},
-		{"the agent is terminated", func(t *testing.T) { stepInTurn(t, 1, 4); p.agentTerminated(t) }},
-		{"nobody reads", func(t *testing.T) { stepInTurn(t, 2, 4); p.nobodyReads(t) }},
-		{"ten at once", func(t *testing.T) { stepInTurn(t, 3, 4); p.tenAtOnce(t) }},
+		{"timeouts", func(t *testing.T) { turns.Step(t, 0, 4); p.timeouts(t, r) }},
+		{"the agent is terminated", func(t *testing.T) { turns.Step(t, 1, 4); p.agentTerminated(t) }},
+		{"nobody reads", func(t *testing.T) { turns.Step(t, 2, 4); p.nobodyReads(t) }},
+		{"ten at once", func(t *testing.T) { turns.Step(t, 3, 4); p.tenAtOnce(t) }},
 		{"five hundred nodes", p.fiveHundred},
 	} {
 		if !t.Run(step.name, step.do) {
@@ -103,10 +103,16 @@ func (p *puppetry) bootstrapped(t *testing.T) {
 	p.inSync(t)
 }
 
-// againInTime: with nothing to do, the module costs little more than a catalog without it.
+// againInTime: with nothing to do, the module costs little more than a catalog without it. Only the
+// soak, which has a quiet machine, looks at the clock.
 func (p *puppetry) againInTime(t *testing.T) {
 	const most = 5 * time.Second
 	before := p.allTraces(t)
+	if !labkit.Soak() {
+		p.expect(t, admin, []int{unchanged})
+		expectMoved(t, before, p.allTraces(t), touched{})
+		return
+	}
 	fastest := func(site string) time.Duration {
 		p.site(t, site)
 		best := time.Hour
