@@ -35,7 +35,7 @@ func (m *ControllerManager) Works(ctx context.Context, c *Client) error {
 		return nil
 	}
 	lease, err := c.typed.CoordinationV1().Leases(metav1.NamespaceSystem).Get(ctx, "kube-controller-manager", metav1.GetOptions{})
-	if apierrors.IsNotFound(err) { // leader election is off
+	if apierrors.IsNotFound(err) {
 		lease = nil
 	} else if err != nil {
 		return fmt.Errorf("read the Lease of kube-controller-manager: %w", err)
@@ -66,7 +66,9 @@ func (m *ControllerManager) doubt(lease *coordinationv1.Lease, node *corev1.Node
 	} else if node.Spec.Unschedulable {
 		return "no kube-controller-manager has noticed yet that " + node.Name + " is cordoned"
 	}
-	if lease == nil {
+	if lease == nil && m.Node == "" {
+		return "there is no Lease kube-system/kube-controller-manager"
+	} else if lease == nil { // leader election is off, and the taint has to do
 		return ""
 	}
 	elected, renewed := lease.Spec.AcquireTime, lease.Spec.RenewTime

@@ -33,9 +33,13 @@ func TestControllerManagerWorks(t *testing.T) {
 		"it has tainted the node, and stopped": {lease("1", time.Hour), tainted(time.Minute), "not been renewed"},
 		"it leads, and does nothing":           {lease("2", time.Hour), untainted, "has noticed"},
 		"no election":                          {nil, tainted(0), ""},
+		"no Lease, and no node to taint":       {nil, corev1.NodeSpec{}, "no Lease"},
 		"no election, and none runs":           {nil, untainted, "has noticed"},
 	} {
 		var m ControllerManager
+		if c.node.Unschedulable {
+			m.Node = "drained"
+		}
 		if first := m.doubt(lease("1", time.Hour), &corev1.Node{Spec: c.node}); first == "" {
 			t.Errorf("%s: one look at the Lease was enough", name)
 		}

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strconv"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
 
@@ -101,7 +101,8 @@ func TestIdenticalIsExact(t *testing.T) {
 // are fixed, because an unlucky choice among equal nodes can exceed any margin. A day has a fifth of them, and
 // DROVER_SOAK all. With the race detector, which is ten times slower, only a few sets are tested.
 func TestNoOrderIsWorse(t *testing.T) {
-	first, sets := uint64(time.Now().Unix()/86400%5*6), uint64(6)
+	day, _ := strconv.ParseUint(os.Getenv("SEED"), 10, 64) // from make test; else 0
+	first, sets := day%5*6, uint64(6)
 	if os.Getenv("DROVER_SOAK") != "" {
 		first, sets = 0, 30
 	} else if underRace {

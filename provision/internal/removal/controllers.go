@@ -15,10 +15,13 @@ import (
 // takes 15 seconds, and the new one has to read the cluster.
 const controllersLimit = 3 * time.Minute
 
+// leaseRenewal is enough time to see the leader renew its Lease, which it does every two seconds.
+const leaseRenewal = 5 * time.Second
+
 // awaitControllers waits until a controller manager works, so that evicted pods leave their Services.
 func (d Drain) awaitControllers(ctx context.Context, w resource.Env, node string) error {
 	err := wait.For(ctx, wait.Condition{
-		What: "a kube-controller-manager to work", Limit: min(d.Limit, controllersLimit), Obstacle: w.NoWrites,
+		What: "a kube-controller-manager to work", Limit: min(max(d.Limit, leaseRenewal), controllersLimit), Obstacle: w.NoWrites,
 		Check: cluster.WithAPI(w.Cluster, (&kube.ControllerManager{Node: node}).Works),
 	}, w.Waiting)
 	if err != nil {

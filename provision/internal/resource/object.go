@@ -52,8 +52,8 @@ func ObjectID(obj *unstructured.Unstructured) plan.ID {
 // asWanted is the state of an object that an apply would not change.
 const asWanted = "as wanted"
 
-// Item returns the plan item. Its wanted state is only the placeholder asWanted, because the API server compares
-// the fields in a dry run. Content is a digest of the fields, by which a saved plan is found to be outdated.
+// Item returns the plan item. Its wanted state is only the placeholder asWanted, because kube.Client.Observe compares
+// the fields. Content is a digest of the fields, by which a saved plan is found to be outdated.
 func (o Object) Item() plan.Item {
 	return plan.Item{ID: ObjectID(o.Object), Needs: o.Needs, At: o.At, Want: plan.State{"fields": asWanted}, Content: contentOf(o.Object)}
 }
@@ -111,7 +111,7 @@ func (o Object) Observe(ctx context.Context, seen Observation) (plan.State, erro
 	return ObjectState(c.Observe(ctx, []*unstructured.Unstructured{obj})[kube.KeyOf(obj)])
 }
 
-// ObjectState converts the result of a dry-run apply into the object's current state. nil means absent.
+// ObjectState converts the result of a comparison into the object's current state. nil means absent.
 func ObjectState(got kube.Observation) (plan.State, error) {
 	switch got.State {
 	case kube.AsWanted:
