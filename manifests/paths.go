@@ -36,6 +36,8 @@ const (
 	// containerd uses both.
 	CNIBinDir     = "/opt/cni/bin"
 	CNIPluginsDir = "/opt/drover/cni-plugins/current"
+	// EtcdBinDir has etcd, etcdctl and etcdutl in the version that is in use.
+	EtcdBinDir = "/opt/drover/etcd/current"
 
 	HAProxyConfigPath = "/etc/drover/haproxy.cfg"
 	SysctlPath        = "/etc/sysctl.d/99-zz-drover.conf"

@@ -2,7 +2,7 @@
 export LC_ALL=C
 from=$1 top=$2 dir=$2/$3 keep=$4 days=$5 db=$6 spare=$7 writer=$8
 name=${from##*/}
-die() { echo "$*" >&2; exit 1; }
+#functions
 
 # It is not created: it may be on a disk that is not mounted.
 [ -d "$top" ] || die "$top is no directory: create it on every master"
@@ -15,23 +15,16 @@ trap 'exit 74' HUP INT TERM PIPE
 if cmp -s -- "$from" "$dir/$name"; then exit 0; fi
 
 size=$(stat -c %s -- "$from") || exit 74
-need=$((size / 1024))
 disk=$(stat -c %d -- "$dir") || exit 74
 if stat -c %d -- "$db" "$from" / | grep -qxF -e "$disk"; then
-	total=$(df --output=size -k -- "$dir" | tail -n 1) || exit 74
-	need=$((need * 2 + 65536 + total / 100 * spare))
+	room_beside_etcd "$size" "a copy needs"
+else
+	room $((size / 1024)) "a copy needs"
 fi
-avail=$(df --output=avail -k -- "$dir" | tail -n 1) || exit 74
-[ "$avail" -ge "$need" ] || die "there are $((avail)) KiB left for $dir, and a copy needs $need KiB: make room"
 
 cat -- "$from" >"$tmp" && sync -- "$tmp" || exit 74
 case $name in
-*.db)
-	# The last 32 bytes are a digest of the others.
-	want=$(tail -c 32 -- "$tmp" | od -An -v -tx1 | tr -d ' \n')
-	have=$(head -c -32 -- "$tmp" | sha256sum)
-	[ "${have%% *}" = "$want" ] || die "the copy is not what its digest says"
-	;;
+*.db) intact "$tmp" || die "the copy is not what its digest says" ;;
 *) cmp -s -- "$from" "$tmp" || die "the copy differs from the backup" ;;
 esac
 mv -T -- "$tmp" "$dir/$name" || exit 74

@@ -35,7 +35,7 @@ func backupOf(file string) string {
 // makeBackup has Schedule.Pack write the backup of a snapshot, and then deletes the backup before it.
 func (t *Timer) makeBackup(ctx context.Context, file string) error {
 	_, err := t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: append([]string{
-		"sh", "-c", packScript, "drover-etcd-snapshot-pack", file, backupOf(file), strconv.Itoa(t.spare),
+		"sh", "-c", expanded(packScript), "drover-etcd-snapshot-pack", file, backupOf(file), strconv.Itoa(t.spare),
 	}, t.schedule.Pack...)})
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		err = errors.New(exit.Stderr)
@@ -56,7 +56,7 @@ func describe(ctx context.Context, master Runner, file string, a layout) (Taken,
 	if err != nil {
 		return Taken{}, at, fmt.Errorf("%s has not the name of a snapshot: %w", file, err)
 	}
-	res, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: []string{"sh", "-c", describeScript, "drover-etcd-snapshot-describe", file, a.bin}})
+	res, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: []string{"sh", "-c", expanded(describeScript), "drover-etcd-snapshot-describe", file, a.bin}})
 	if err != nil {
 		return Taken{}, at, fmt.Errorf("verifying %s: %w", file, err)
 	}

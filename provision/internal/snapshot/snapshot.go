@@ -50,8 +50,15 @@ var takeScript string
 //go:embed prune.sh
 var pruneScript string
 
-// withPruning returns a script with pruneScript in the place of its line "#prune".
-func withPruning(script string) string { return strings.Replace(script, "#prune\n", pruneScript, 1) }
+// functionsScript defines the shell functions that the scripts share.
+//
+//go:embed functions.sh
+var functionsScript string
+
+// expanded returns a script with functionsScript and pruneScript in the place of its lines "#functions" and "#prune".
+func expanded(script string) string {
+	return strings.NewReplacer("#functions\n", functionsScript, "#prune\n", pruneScript).Replace(script)
+}
 
 // nameLayout is the name of a snapshot's file, as a layout of its time in UTC.
 const nameLayout = "etcd-20060102T150405.000Z.db"
@@ -71,7 +78,7 @@ type layout struct{ dir, bin, pki, db, endpoint string }
 
 func defaultLayout() layout {
 	return layout{
-		dir: Dir, bin: "/opt/drover/etcd/current", pki: manifests.PKIDir + "/etcd",
+		dir: Dir, bin: manifests.EtcdBinDir, pki: manifests.PKIDir + "/etcd",
 		db: manifests.EtcdDataDir + "/member/snap/db", endpoint: fmt.Sprintf("https://127.0.0.1:%d", manifests.EtcdClientPort),
 	}
 }
@@ -85,7 +92,7 @@ func Take(ctx context.Context, master host.Writer, now time.Time) (Taken, error)
 func take(ctx context.Context, master Runner, now time.Time, a layout, more ...string) (Taken, error) {
 	name := now.UTC().Format(nameLayout)
 	res, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: append([]string{
-		"sh", "-c", withPruning(takeScript), "drover-etcd-snapshot", a.dir, name, strconv.Itoa(Keep), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint,
+		"sh", "-c", expanded(takeScript), "drover-etcd-snapshot", a.dir, name, strconv.Itoa(Keep), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint,
 	}, more...)})
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		return Taken{}, fmt.Errorf("%s: no snapshot of etcd was taken: %s", master.Name(), strings.TrimSpace(exit.Stderr))

@@ -4,7 +4,7 @@ dir=$1 name=$2 keep=$3 days=$4 bin=$5 pki=$6 db=$7 endpoint=$8
 # The timer does not hold the cluster's lock, so its unfinished files have names of their own. It also leaves a
 # percentage of the disk free.
 draft=${9:-.} spare=${10:-0}
-die() { echo "$*" >&2; exit 1; }
+#functions
 ctl() {
 	env -i PATH="$PATH" "$bin/etcdctl" --endpoints="$endpoint" --cacert="$pki/ca.crt" --cert="$pki/healthcheck-client.crt" --key="$pki/healthcheck-client.key" "$@"
 }
@@ -26,20 +26,14 @@ said=$(ctl --command-timeout=10s endpoint status -w json) || die "its etcd does 
 least=$(printf '%s\n' "$said" | revision)
 [ -n "$least" ] || die "its etcd does not tell its revision"
 
-# A full disk would stop etcd itself.
 size=$(stat -c %s -- "$db") || exit 74
-avail=$(df --output=avail -k -- "$dir" | tail -n 1) || exit 74
-total=$(df --output=size -k -- "$dir" | tail -n 1) || exit 74
-need=$((size / 1024 * 2 + 65536 + total / 100 * spare))
-[ "$avail" -ge "$need" ] || die "there are $((avail)) KiB left for $dir, and a snapshot that leaves etcd some takes $need KiB: make room"
+room_beside_etcd "$size" "a snapshot that leaves etcd some takes"
 
 said=$(ctl snapshot save "$tmp" 2>&1) || die "etcdctl could not save it: $said"
 size=$(stat -c %s -- "$tmp") || exit 74
-# The last 32 bytes are a digest of the others.
+# Whole pages, and the digest.
 [ $((size % 512)) -eq 32 ] || die "what etcd sent is no whole snapshot: $size bytes"
-want=$(tail -c 32 -- "$tmp" | od -An -v -tx1 | tr -d ' \n')
-have=$(head -c $((size - 32)) -- "$tmp" | sha256sum)
-[ "${have%% *}" = "$want" ] || die "what etcd sent is not what its digest says"
+intact "$tmp" || die "what etcd sent is not what its digest says"
 status=$("$bin/etcdutl" snapshot status "$tmp" -w json) || die "what etcd sent is no snapshot"
 have=$(printf '%s\n' "$status" | revision)
 # An etcd that nothing was written to is at 1, and its snapshot at 0.

@@ -142,7 +142,7 @@ func (t *Timer) newest(now time.Time) (name string, at time.Time, err error) {
 
 func (t *Timer) copyToDirectory(ctx context.Context, file string) error {
 	_, err := t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: []string{
-		"sh", "-c", withPruning(deliverScript), "drover-etcd-snapshot-deliver", file, t.schedule.Directory, t.schedule.Cluster,
+		"sh", "-c", expanded(deliverScript), "drover-etcd-snapshot-deliver", file, t.schedule.Directory, t.schedule.Cluster,
 		strconv.Itoa(Keep), strconv.Itoa(KeepDays), t.layout.db, strconv.Itoa(t.spare), t.master.Name(),
 	}})
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
