@@ -61,7 +61,7 @@ echo
 for f in %[2]s; do
 [ -e "%[1]s$f" ] || continue
 if [ -L "%[1]s$f" ]; then echo "` + marker + `link $f"; else echo "` + marker + `file $f"; fi
-sed -n '/^-----BEGIN CERTIFICATE-----/,/^-----/p' "%[1]s$f" || exit
+` + pki.PrintCertificates + ` "%[1]s$f" || exit
 echo
 done
 for f in %[3]s; do [ ! -s "%[1]s$f" ] || echo "` + marker + `key $f"; done

@@ -1,9 +1,10 @@
-// Package listing formats long lists, long texts and sizes, so that all messages show them in the same way.
+// Package listing formats long lists, long texts, sizes and times, so that all messages show them in the same way.
 package listing
 
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Short formats a list on one line, abbreviated as by First. With most = 3: "a, b, c and 4 more".
@@ -52,3 +53,6 @@ func Count(n int, noun string) string {
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }
+
+// Minute formats a time to the minute, in UTC.
+func Minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -57,17 +56,9 @@ quorum; it may be full. A decrypted backup gives full control of the cluster.`,
 			if len(request.Recipients) == 0 {
 				return usageError("a backup is encrypted, and no public key is named: write etcd { backup_recipients = […] } into the inventory, or give --recipient")
 			}
-			r := newRunner(a, cluster, runFlags{lock: lock}, nil)
-			defer r.close()
-			state := r.client.ReadLock(c.Context())
-			if err := cmp.Or(context.Cause(c.Context()), r.client.RequireMaster(state)); err != nil {
-				return err
-			}
-			if err := r.acquireLock(c.Context(), state); err != nil {
-				return err
-			}
-			b, err := r.held.Backup(state, request)
-			r.releaseLock()
+			b, err := onMasters(c.Context(), a, cluster, lock, func(held *provision.Lock, state provision.LockState) (provision.Backup, error) {
+				return held.Backup(state, request)
+			})
 			if err != nil {
 				return err
 			}

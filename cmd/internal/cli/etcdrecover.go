@@ -47,15 +47,9 @@ stops a lost master that has come back.`,
 			if o.Lost = unique(append(o.Lost, more...)); slices.Contains(o.Lost, o.Survivor) {
 				return usageError("%s cannot be both lost and the survivor", o.Survivor)
 			}
-			if err := a.requireOperator("recovers nothing", "drover etcd recover"); err != nil {
-				return err
-			}
-			cluster, err := a.load()
+			cluster, err := loadToDestroy(a, confirm, "recovers nothing", "drover etcd recover")
 			if err != nil {
 				return err
-			}
-			if confirm != "" && confirm != cluster.Name {
-				return usageError("--confirm=%s is not the name of the cluster, which is %q", confirm, cluster.Name)
 			}
 			if from != "" {
 				if o.From, err = recovery.OpenBackup(c.Context(), from, identities, a.identityPassphrase(c.Context())); err != nil {

@@ -1,12 +1,10 @@
 package cli
 
 import (
-	"cmp"
-	"context"
-
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
+	"github.com/droverctl/drover/provision"
 )
 
 // This file implements `drover etcd snapshot`. The command holds the cluster-wide lock, so that no other drover
@@ -38,18 +36,9 @@ the cluster's keys too.`,
 			if err != nil {
 				return err
 			}
-			r := newRunner(a, cluster, runFlags{lock: lock}, nil)
-			defer r.close()
-			// Connect to the masters, which store the lock, and read its state. At least one must be reachable.
-			state := r.client.ReadLock(c.Context())
-			if err := cmp.Or(context.Cause(c.Context()), r.client.RequireMaster(state)); err != nil {
-				return err
-			}
-			if err := r.acquireLock(c.Context(), state); err != nil {
-				return err
-			}
-			s, err := r.held.Snapshot(state, out) // r.held is the lock that was just acquired
-			r.releaseLock()
+			s, err := onMasters(c.Context(), a, cluster, lock, func(held *provision.Lock, state provision.LockState) (provision.Snapshot, error) {
+				return held.Snapshot(state, out)
+			})
 			if err != nil {
 				return err
 			}

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/kubeconfig"
-	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // kubeconfigCommand returns `drover kubeconfig`, which gives kubectl access to the cluster.
@@ -78,7 +78,7 @@ administrator's certificate without it. That one cannot be revoked.`,
 				return err
 			}
 			if request.Emergency {
-				a.view.Warn("this kubeconfig cannot be revoked: its holder is an administrator until %s", view.Minute(login.Until()))
+				a.view.Warn("this kubeconfig cannot be revoked: its holder is an administrator until %s", listing.Minute(login.Until()))
 			}
 			if file != nil {
 				return mergeKubeconfig(a, c, *file, login, len(given) > 0)
@@ -136,7 +136,7 @@ func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfig.File, login kubec
 	if out.Current {
 		done += "; it is the current context"
 	}
-	a.view.Note(fmt.Sprintf(done, login.Name, file.Path, view.Minute(login.Until())))
+	a.view.Note(fmt.Sprintf(done, login.Name, file.Path, listing.Minute(login.Until())))
 	a.view.Note(fmt.Sprintf("try it: %s --context %s get nodes", use, host.Quote(login.Name)))
 	// Standard output alone goes to an empty file: the user probably expected the kubeconfig to be written there.
 	if out, errs := redirectTarget(a.streams.Out), redirectTarget(a.streams.Err); out != nil && out.Size() == 0 && errs == nil {

@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/operation/reset"
 )
 
@@ -35,15 +36,9 @@ reset, it refuses if etcd would lose its quorum, and first takes a verified snap
 on a master that stays. If it is interrupted, run it again. Like apply it holds the
 fleet's lock; if too many masters are permanently lost for that, use --without-lock.`,
 		RunE: func(c *cobra.Command, hosts []string) error {
-			if err := a.requireOperator("resets nothing", "drover reset"); err != nil {
-				return err
-			}
-			cluster, err := a.load()
+			cluster, err := loadToDestroy(a, confirm, "resets nothing", "drover reset")
 			if err != nil {
 				return err
-			}
-			if confirm != "" && confirm != cluster.Name {
-				return usageError("--confirm=%s is not the name of the cluster, which is %q", confirm, cluster.Name)
 			}
 			for _, name := range hosts {
 				if _, known := cluster.Host(name); !known {
@@ -65,4 +60,17 @@ fleet's lock; if too many masters are permanently lost for that, use --without-l
 	c.Flags().BoolVar(&run.lock.without, "without-lock", false, "proceed if too few masters are left to hold the fleet's lock; make sure that no other run changes these hosts")
 	run.lock.add(c)
 	return c
+}
+
+// loadToDestroy loads the inventory for a command that may destroy data. It needs an operator, and confirm (--confirm),
+// if given, must be the name of the cluster. refusal and command are as for requireOperator.
+func loadToDestroy(a *app, confirm, refusal, command string) (*inventory.Cluster, error) {
+	if err := a.requireOperator(refusal, command); err != nil {
+		return nil, err
+	}
+	cluster, err := a.load()
+	if err == nil && confirm != "" && confirm != cluster.Name {
+		return nil, usageError("--confirm=%s is not the name of the cluster, which is %q", confirm, cluster.Name)
+	}
+	return cluster, err
 }

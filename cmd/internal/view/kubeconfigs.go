@@ -15,9 +15,6 @@ type kubeconfigsJSON struct {
 	Kubeconfigs   []provision.Grant `json:"kubeconfigs"`
 }
 
-// Minute formats a time to the minute, in UTC.
-func Minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }
-
 // Kubeconfigs prints the result of `drover kubeconfig list`.
 func (v View) Kubeconfigs(cluster string, all []provision.Grant, now time.Time, f Format) error {
 	if f == JSON {
@@ -27,7 +24,7 @@ func (v View) Kubeconfigs(cluster string, all []provision.Grant, now time.Time, 
 	fmt.Fprintf(&b, "cluster %s: %s\n", cluster, listing.Count(len(all), "kubeconfig"))
 	rows := []string{"\nNAME\tROLE\tENDS\tUSER"}
 	for _, g := range all {
-		ends := Minute(g.Ends)
+		ends := listing.Minute(g.Ends)
 		if g.Ends.IsZero() {
 			ends = "unknown"
 		} else if g.Ends.Before(now) {

@@ -80,6 +80,15 @@ func WithAPI(a *Client, do func(context.Context, *kube.Client) error) func(conte
 	}
 }
 
+// NodeState reads the state of a Node from a ready API server. It is never cached.
+func NodeState(ctx context.Context, a *Client, name string) (kube.NodeState, error) {
+	api, err := a.API(ctx)
+	if err != nil {
+		return kube.NodeState{}, err
+	}
+	return api.NodeState(ctx, name)
+}
+
 // NodesReady returns nil if all named nodes are Ready.
 func (a *Client) NodesReady(ctx context.Context, names ...string) error {
 	if a.snapshot == nil { // avoid listing all nodes if only a few are named

@@ -18,6 +18,10 @@ const hidden = "(private key)"
 // a pointer, because fmt cannot call methods on unexported struct fields and would print its value.
 type Key struct{ private *ecdsa.PrivateKey }
 
+// PrintCertificates is a shell command that prints only the certificates of the PEM file that follows it, so that a key in
+// the same file stays on its host. Each ends at the next line of dashes, whatever that says.
+const PrintCertificates = `sed -n '/^-----BEGIN CERTIFICATE-----/,/^-----/p'`
+
 // NewKey creates a key. P-256 signatures are much faster than RSA signatures, which matters for
 // each TLS handshake of the API server.
 func NewKey() (Key, error) {

@@ -30,7 +30,7 @@ func FormerGone(previous cluster.Machine) []plan.ID {
 
 // HasNode reports whether the Node with the name of a previous machine is still that machine's.
 func HasNode(ctx context.Context, access *cluster.Client, previous cluster.Machine) (bool, error) {
-	state, err := nodeState(ctx, access, previous.Name)
+	state, err := cluster.NodeState(ctx, access, previous.Name)
 	return err == nil && previous.Owns(state), err
 }
 
@@ -56,22 +56,9 @@ func PreviousMaster(m cluster.Machine, address netip.Addr, after plan.ID) (steps
 // previousMasterDown fails unless the previous machine is dead. Two machines must not have the same name:
 // both kubelets would report the status of the same Node.
 func previousMasterDown(m cluster.Machine, address netip.Addr, needs ...plan.ID) resource.Step {
-	var confirmed bool // by this run
-	want := plan.State{"heard": "nothing"}
-	return resource.Step{
-		ID: id("former-silent", m.Name), Needs: needs, Want: want,
-		ReadState: func(context.Context, resource.Observation) (plan.State, error) {
-			if !confirmed {
-				return nil, nil
-			}
-			return want, nil
-		},
-		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
-			err := requireDead(ctx, m.Name, checkPreviousMaster(w.Cluster, m, address), w.Waiting)
-			confirmed = err == nil
-			return err
-		},
-	}
+	return resource.Once(id("former-silent", m.Name), nil, plan.State{"heard": "nothing"}, needs, func(ctx context.Context, w resource.Env) error {
+		return requireDead(ctx, m.Name, checkPreviousMaster(w.Cluster, m, address), w.Waiting)
+	})
 }
 
 // requireDead returns an error unless the previous machine with this name is dead.

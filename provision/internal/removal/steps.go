@@ -62,7 +62,7 @@ func Cordon(node string, yes bool, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: id("cordon", node), Needs: needs, Want: plan.State{"schedulable": words[yes]},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			state, err := nodeState(ctx, seen.Cluster, node)
+			state, err := cluster.NodeState(ctx, seen.Cluster, node)
 			if err != nil {
 				return nil, err
 			}
@@ -105,7 +105,7 @@ func Exclude(node string, blind bool, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: id("exclude", node), Needs: needs, Want: plan.State{"announces services": "no"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			state, err := nodeState(ctx, seen.Cluster, node)
+			state, err := cluster.NodeState(ctx, seen.Cluster, node)
 			if err != nil {
 				return nil, err
 			}
@@ -154,14 +154,6 @@ func Include(node string) resource.Step {
 			return api.Include(ctx, node)
 		},
 	}
-}
-
-func nodeState(ctx context.Context, access *cluster.Client, node string) (kube.NodeState, error) {
-	api, err := access.API(ctx)
-	if err != nil {
-		return kube.NodeState{}, err
-	}
-	return api.NodeState(ctx, node)
 }
 
 // drainID returns the ID of a drain.

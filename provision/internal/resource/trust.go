@@ -66,14 +66,14 @@ func (s Shared) Observe(_ context.Context, seen Observation) (plan.State, error)
 
 // Files returns the file to write, with its content from the bundle.
 func (s Shared) Files(plan.Change) ([]host.File, error) {
-	return []host.File{ofPKI(s.File, s.Bundle.Content(s.File.Path))}, nil
+	return []host.File{PKIFile(s.File, s.Bundle.Content(s.File.Path))}, nil
 }
 
 // Apply writes the file.
 func (s Shared) Apply(ctx context.Context, w Env, c plan.Change) error { return write(ctx, w, s, c) }
 
-// ofPKI returns a file to write, with the path, mode and owner of f.
-func ofPKI(f pki.File, content []byte) host.File {
+// PKIFile returns a file to write, with the path, mode and owner of f.
+func PKIFile(f pki.File, content []byte) host.File {
 	return host.File{Path: f.Path, Content: content, FileMeta: host.FileMeta{Mode: f.Mode, Owner: f.Owner}}
 }
 
@@ -144,7 +144,7 @@ func (c Certificate) Files(plan.Change) ([]host.File, error) {
 	if len(cert) == 0 || len(key) == 0 {
 		return nil, errors.New("an authority issued nothing")
 	}
-	return []host.File{ofPKI(c.Cert.Key, key), ofPKI(c.Cert.Cert, cert)}, nil
+	return []host.File{PKIFile(c.Cert.Key, key), PKIFile(c.Cert.Cert, cert)}, nil
 }
 
 // Apply issues a new certificate.

@@ -54,7 +54,7 @@ func (m Member) run(ctx context.Context, survivor host.Writer, verb string, numb
 	// The token decides the IDs of the cluster and the member, so that the former members reject both.
 	token := fmt.Sprintf("%s-recovery-%d", m.UID, m.When.Unix())
 	_, err := survivor.Run(ctx, host.Cmd{Limit: limit, Stdin: stdin, Argv: []string{
-		"sh", "-c", script, "drover-etcd-restore", verb, manifests.EtcdDataDir, m.Before(), "/opt/drover/etcd/current",
+		"sh", "-c", script, "drover-etcd-restore", verb, manifests.EtcdDataDir, m.Before(), manifests.EtcdBinDir,
 		m.Survivor, manifests.EtcdPeerURL(m.Address), token, strconv.FormatInt(number, 10), m.From,
 		manifests.EtcdUnit, manifests.APIServerUnit, manifests.ControllerManagerUnit, manifests.SchedulerUnit, manifests.ControllerUnit,
 	}})

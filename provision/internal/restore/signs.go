@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/bgp"
 	"github.com/droverctl/drover/provision/internal/preflight"
 	"github.com/droverctl/drover/provision/internal/reach"
 )
@@ -28,7 +29,7 @@ func (s Sign) Or(o Sign) Sign {
 
 // Ports returns the ports on which a master listens. ssh is the inventory's, or 0.
 func Ports(ssh int) []uint16 {
-	ports := []uint16{manifests.EtcdClientPort, manifests.EtcdPeerPort, manifests.APIServerPort, 10250, 179, 22} // kubelet, BGP, SSH
+	ports := []uint16{manifests.EtcdClientPort, manifests.EtcdPeerPort, manifests.APIServerPort, manifests.KubeletPort(nil), bgp.Port, 22}
 	if ssh != 0 && ssh != 22 {
 		ports = append(ports, uint16(ssh)) //nolint:gosec // a validated port
 	}

@@ -2,11 +2,6 @@ package trial
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/pki"
 )
 
 // Runner runs commands on the master that has the programs.
@@ -102,10 +98,10 @@ func ask(ctx context.Context, master Runner, files map[string]string, questions 
 
 // throwawayKey returns a private key in PEM that protects nothing. An API server checks its other flags only if it has one.
 func throwawayKey() (string, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, err := pki.NewKey()
 	if err != nil {
 		return "", err
 	}
-	der, err := x509.MarshalECPrivateKey(key)
-	return string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der})), err
+	text, err := key.PEM()
+	return string(text), err
 }

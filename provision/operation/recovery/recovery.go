@@ -17,6 +17,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/restore"
+	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -96,7 +97,7 @@ type recovering struct {
 func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	r := &recovering{Operation: o, in: in, seen: in.Observed.Etcd.Recovery, p: &operation.Proposal{}}
 	if r.isDone() {
-		r.p.Warnings = []string{fmt.Sprintf("this recovery was made on %s, and etcd has its quorum", r.seen.Latest.When.UTC().Format(minute))}
+		r.p.Warnings = []string{fmt.Sprintf("this recovery was made on %s, and etcd has its quorum", listing.Minute(r.seen.Latest.When))}
 		return r.p, nil
 	}
 	if err := r.check(); err != nil {
@@ -129,9 +130,6 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	r.p.Add(begun, data, serves, deleted, r.finished(deleted.ID))
 	return r.p, nil
 }
-
-// minute is the layout of times in messages.
-const minute = "2006-01-02 15:04 UTC"
 
 // record returns the record of this recovery. All masters but the survivor stop being members of etcd.
 func (r *recovering) record() identity.Recovery {

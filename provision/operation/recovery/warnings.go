@@ -55,7 +55,7 @@ func (r *recovering) warn() {
 func (r *recovering) warnOfBackup() {
 	file, contents := r.From.file, r.From.contents
 	r.warnf("the cluster goes back to %s, on %s. Everything that was written since is lost, and what was deleted since comes back, such as rights that were taken away",
-		file.Manifest.Taken.UTC().Format(minute), r.survivor.Name)
+		listing.Minute(file.Manifest.Taken), r.survivor.Name)
 	kept := map[string]bool{}
 	for _, p := range contents.Pods {
 		kept[p.UID] = true

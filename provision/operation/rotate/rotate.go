@@ -87,7 +87,7 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	}
 	if s.at.Stage == trust.Waiting && s.waits() {
 		s.p.Warnings = append(s.p.Warnings, fmt.Sprintf("the rotation waits until %s: %s. Then run `drover certs rotate %s` again; with --now it goes on at once",
-			stamp(s.until(s.at.Since)), s.waitsFor(stamp(s.at.Since)), o.Kind))
+			listing.Minute(s.until(s.at.Since)), s.waitsFor(listing.Minute(s.at.Since)), o.Kind))
 		return s.p, nil
 	}
 	s.planChecks()
@@ -233,9 +233,9 @@ func (s *stage) warnOnce(text string) {
 func (s *stage) outline() []string {
 	begins := "this begins a rotation of " + s.Kind.Noun()
 	if s.at.UnderWay() {
-		begins = fmt.Sprintf("this continues the rotation of %s, which is in the stage %q since %s", s.Kind.Noun(), s.at.Stage, stamp(s.at.Since))
+		begins = fmt.Sprintf("this continues the rotation of %s, which is in the stage %q since %s", s.Kind.Noun(), s.at.Stage, listing.Minute(s.at.Since))
 	} else if s.at.Number > 0 {
-		begins += "; the last one ended on " + stamp(s.at.Since)
+		begins += "; the last one ended on " + listing.Minute(s.at.Since)
 	}
 	restarts := map[Kind]string{
 		trust.Encryption:     "the API servers, one at a time",
@@ -251,7 +251,7 @@ func (s *stage) outline() []string {
 	case !s.waits():
 		lines = append(lines, "the rotation now goes to its end, and "+s.waitsFor("it"))
 	case s.at.Stage != trust.Waiting:
-		lines = append(lines, fmt.Sprintf("the old key stays until about %s: %s", stamp(s.until(s.Time)), s.waitsFor("this rotation")))
+		lines = append(lines, fmt.Sprintf("the old key stays until about %s: %s", listing.Minute(s.until(s.Time)), s.waitsFor("this rotation")))
 	}
 	return lines
 }

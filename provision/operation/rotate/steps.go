@@ -183,8 +183,8 @@ func (s *stage) forgetKubeconfigs(ctx context.Context, w resource.Env) error {
 	})
 }
 
-// certificateScript prints the first certificate of a file that also has a key. It stops at the next line of dashes.
-const certificateScript = `: drover-certificate; sed -n '/^-----BEGIN CERTIFICATE-----/,/^-----/p' "$1"`
+// certificateScript prints the first certificate of a file that also has a key.
+const certificateScript = `: drover-certificate; ` + pki.PrintCertificates + ` "$1"`
 
 // checkKubelets reads the certificates that the kubelets have now. They renew these themselves.
 func (s *stage) checkKubelets(ctx context.Context, w resource.Env) error {
@@ -267,7 +267,7 @@ func writeAll(ctx context.Context, w resource.Env, master string, groups [][]tru
 	for _, group := range slices.DeleteFunc(groups, func(g []trust.Write) bool { return len(g) == 0 }) {
 		var files []host.File
 		for _, f := range group {
-			files = append(files, host.File{Path: f.Path, Content: f.Content, FileMeta: host.FileMeta{Mode: f.Mode, Owner: f.Owner}})
+			files = append(files, resource.PKIFile(f.File, f.Content))
 		}
 		if err := out.WriteFiles(ctx, files); err != nil {
 			return err

@@ -75,9 +75,7 @@ func (s *stage) waitsFor(before string) string {
 	slices.SortFunc(old, func(a, b access.Grant) int { return b.Ends.Compare(a.Ends) })
 	var names []string
 	for _, g := range old {
-		names = append(names, g.Name+" until "+stamp(g.Ends))
+		names = append(names, g.Name+" until "+listing.Minute(g.Ends))
 	}
 	return fmt.Sprintf("%s (valid unless revoked: %s)", text, listing.Short(names, 3))
 }
-
-func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }

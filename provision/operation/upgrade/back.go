@@ -91,7 +91,7 @@ func (u *upgrading) isMaster(name string) bool {
 // step if no member answers: an earlier run has then stopped etcd, after its own snapshot. Otherwise the preconditions refuse.
 func (u *upgrading) snapshot(name string, keep bool) []resource.Resource {
 	members := u.in.Observed.Etcd.Status.Members
-	i := slices.IndexFunc(members, func(m etcd.MemberStatus) bool { return m.Answers() && u.isMaster(m.Name) })
+	i := slices.IndexFunc(members, func(m etcd.MemberStatus) bool { return m.Answers() && !m.Learner && u.isMaster(m.Name) })
 	if i < 0 {
 		return nil
 	}

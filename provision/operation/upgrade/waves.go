@@ -191,7 +191,7 @@ func (u *upgrading) checkDrains(waves [][]string) error {
 func cordon(node string, needs []plan.ID) resource.Step {
 	s := removal.Cordon(node, true, needs...)
 	s.ReadState = func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-		state, err := nodeState(ctx, seen, node)
+		state, err := cluster.NodeState(ctx, seen.Cluster, node)
 		return plan.State{"schedulable": map[bool]string{true: "no", false: "yes"}[state.Cordoned]}, err
 	}
 	s.Perform = func(ctx context.Context, w resource.Env, _ plan.Change) error {
@@ -219,7 +219,7 @@ func uncordon(node string, done []plan.ID) resource.Step {
 	return resource.Step{
 		ID: plan.NewID(plan.ClusterHost, "uncordon", node), Again: done, Want: plan.State{key: "no"}, OnlyWaits: true,
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			state, err := nodeState(ctx, seen, node)
+			state, err := cluster.NodeState(ctx, seen.Cluster, node)
 			return plan.State{key: map[bool]string{true: "yes", false: "no"}[state.CordonedFor == kube.Upgrade]}, err
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
@@ -242,14 +242,6 @@ func uncordon(node string, done []plan.ID) resource.Step {
 			})
 		},
 	}
-}
-
-func nodeState(ctx context.Context, seen resource.Observation, node string) (kube.NodeState, error) {
-	api, err := seen.Cluster.API(ctx)
-	if err != nil {
-		return kube.NodeState{}, err
-	}
-	return api.NodeState(ctx, node)
 }
 
 // persist calls do until it succeeds. The API servers have just been restarted, and one may still send clients away.
