@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/listener"
 )
 
 var (
@@ -146,12 +147,12 @@ func (p *Peers) source(h host.Writer, sha256 string, g Grant) Source {
 	at := p.at(h.Name())
 	var s strings.Builder
 	for _, v := range [][2]string{
-		{"prefix", UnitPrefix}, {"unit", p.unit()}, {"nonce", p.nonce}, {"copies", w.Copies}, {"at", at.String()}, {"socket", procNetTCP(at)},
+		{"prefix", UnitPrefix}, {"unit", p.unit()}, {"nonce", p.nonce}, {"copies", w.Copies}, {"at", at.String()}, {"socket", listener.ProcAddress(at)},
 		{"seconds", fmt.Sprint(maxLifetime.Seconds())}, {"alone", fmt.Sprint(maxLifetimeAlone.Seconds())},
 	} {
 		fmt.Fprintf(&s, "%s=%s\n", v[0], host.Quote(v[1]))
 	}
-	w.Serve = s.String() + serveScript
+	w.Serve = s.String() + listener.SocketsScript() + serveScript
 	return w
 }
 
@@ -194,10 +195,4 @@ func (p *Peers) End(ctx context.Context) error {
 		})
 	}
 	return g.Wait()
-}
-
-// procNetTCP formats an address as in /proc/net/tcp.
-func procNetTCP(a netip.AddrPort) string {
-	b := a.Addr().As4()
-	return fmt.Sprintf("%02X%02X%02X%02X:%04X", b[3], b[2], b[1], b[0], a.Port())
 }

@@ -1,9 +1,3 @@
-listening() {
-  while read -r _ local _ state _; do
-    [ "$local $state" = "$socket 0A" ] && return 0
-  done </proc/net/tcp
-  return 1
-}
 # Several releases may be installed at once. One script starts the server and the others wait
 # for it, because downloads start as soon as a copy is announced.
 moments='1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20'
@@ -25,7 +19,7 @@ begin() {
   # Clean up after a run that was killed.
   systemctl stop "$prefix*.service" 2>/dev/null || :
   for old in "${copies%/*}"/*; do [ "$old" = "$copies" ] || rm -rf -- "$old"; done
-  if listening; then
+  if listens "$socket"; then
     echo "$at: Address already in use" >&2
     return 1
   fi
@@ -50,7 +44,7 @@ LISTEN
     --property=TasksMax=64 --property=RuntimeMaxSec="$seconds" --property=ExecStopPost="+/bin/rm -rf $copies" --property=ExecStopPost="-+/bin/rmdir ${copies%/*}" \
     sh "$copies/serving/listen" "$copies" "$nonce" "$at" "$sshd" || return
   for i in $moments; do
-    listening && return 0
+    listens "$socket" && return 0
     sleep 0.1
   done
   journalctl --no-pager -o cat -n 3 -u "$unit" >&2

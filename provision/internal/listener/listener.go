@@ -31,21 +31,14 @@ func Start(ctx context.Context, h host.Writer, at []netip.AddrPort) (stop func(c
 	unit := UnitPrefix + hex.EncodeToString(nonce)
 	var addresses, sockets []string
 	for _, a := range at {
-		addresses, sockets = append(addresses, a.String()), append(sockets, inProc(a))
+		addresses, sockets = append(addresses, a.String()), append(sockets, ProcAddress(a))
 	}
 	header := host.Header("listen", [][2]string{
 		{"prefix", UnitPrefix}, {"unit", unit}, {"seconds", fmt.Sprint(maxLifetime.Seconds())},
-		{"addresses", strings.Join(addresses, " ")}, {"sockets", strings.Join(sockets, " ")}, {"wanted", fmt.Sprint(len(at))},
+		{"addresses", strings.Join(addresses, " ")}, {"sockets", strings.Join(sockets, " ")},
 	}...)
-	_, err = h.Run(ctx, host.Script{Text: header + listenScript, Limit: 15 * time.Second}.Cmd())
+	_, err = h.Run(ctx, host.Script{Text: header + socketsScript + listenScript, Limit: 15 * time.Second}.Cmd())
 	return func(ctx context.Context) error { return stopUnit(ctx, h, unit) }, err
-}
-
-// inProc formats an address as /proc/net/tcp does on a little-endian host. The script looks there to see whether the
-// ports are open.
-func inProc(a netip.AddrPort) string {
-	b := a.Addr().As4()
-	return fmt.Sprintf("%02X%02X%02X%02X:%04X", b[3], b[2], b[1], b[0], a.Port())
 }
 
 // ErrEnded means that a listener exited before it was stopped.

@@ -37,10 +37,15 @@ func TestStart(t *testing.T) {
 	write(t, filepath.Join(bin, "systemd-run"), `#!/bin/sh
 while [ "${1#--}" != "$1" ]; do echo "$1" >>"`+bin+`/asked"; shift; done
 shift
-timeout 5 `+activate+` "$@" >/dev/null 2>&1 &
+timeout 600 `+activate+` "$@" >/dev/null 2>&1 &
 echo $! >`+bin+`/pid`)
 	write(t, filepath.Join(bin, "systemctl"), "#!/bin/sh\necho \"$@\" >>"+bin+"/asked\n")
 	write(t, filepath.Join(bin, "journalctl"), "#!/bin/sh\necho Address already in use\n")
+	t.Cleanup(func() {
+		if pid, err := strconv.Atoi(strings.TrimSpace(read(t, filepath.Join(bin, "pid")))); err == nil {
+			syscall.Kill(pid, syscall.SIGTERM)
+		}
+	})
 	run := func(at ...netip.AddrPort) error {
 		h := hosttest.New(t, "h")
 		h.HandleScript("# drover listen", func(_ *hosttest.State, c hosttest.Call) host.Result {
@@ -63,11 +68,6 @@ echo $! >`+bin+`/pid`)
 	if err := run(free); err != nil {
 		t.Fatal(err)
 	}
-	pid, err := strconv.Atoi(strings.TrimSpace(read(t, filepath.Join(bin, "pid"))))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer syscall.Kill(pid, syscall.SIGTERM)
 	for range 3 { // also after the first has made it run what it runs
 		c, err := net.Dial("tcp4", free.String())
 		if err != nil {
@@ -81,6 +81,49 @@ echo $! >`+bin+`/pid`)
 			t.Errorf("no %q in %s", want, asked)
 		}
 	}
+}
+
+// A busy host has hundreds of thousands of connections. The scripts read none of them.
+func TestListeningStopsAtTheFirstConnection(t *testing.T) {
+	table := filepath.Join(t.TempDir(), "tcp")
+	write(t, table, `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
+   0: 0100007F:0016 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 11 1
+   1: 00000000:192B 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 12 1
+   2: 0100007F:0016 0100007F:9C40 01 00000000:00000000 00:00000000 00000000     0        0 13 1
+   3: 00000000:0050 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 14 1
+`)
+	out, err := exec.Command("sh", "-c", socketsScript+`listening "$1"`, "sh", table).Output()
+	if want := "11 0100007F:0016\n12 00000000:192B\n"; err != nil || string(out) != want {
+		t.Errorf("listening printed %q (%v), want %q", out, err, want)
+	}
+}
+
+// The kernel lists a listening socket before all connections, even those that are older.
+func TestListensBesideConnections(t *testing.T) {
+	var last netip.AddrPort
+	for range 20 {
+		l, err := net.Listen("tcp4", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.Close()
+		last = netip.MustParseAddrPort(l.Addr().String())
+		if err := listens(last); err != nil {
+			t.Errorf("%s does not listen: %v", last, err)
+		}
+		c, err := net.Dial("tcp4", last.String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+	}
+	if other := netip.AddrPortFrom(netip.MustParseAddr("192.0.2.1"), last.Port()); listens(other) == nil {
+		t.Errorf("%s listens", other)
+	}
+}
+
+func listens(at netip.AddrPort) error {
+	return exec.Command("sh", "-c", socketsScript+"listens "+ProcAddress(at)).Run()
 }
 
 func write(t *testing.T, name, content string) {

@@ -4,11 +4,12 @@ listeners() {
   held=' '
   for f in /proc/net/tcp /proc/net/tcp6; do
     [ -r "$f" ] || continue
-    while read -r _ local _ state _ _ _ _ _ inode _; do
-      [ "$state" = 0A ] || continue # listening
-      echo "socket $inode $local"
-      held="$held$inode "
-    done <"$f"
+    set -- $(listening "$f")
+    while [ $# -gt 0 ]; do
+      echo "socket $1 $2"
+      held="$held$1 "
+      shift 2
+    done
   done
   # Who holds them. A program ends between two looks now and then: no matter.
   find /proc/[0-9]*/fd -maxdepth 1 -lname 'socket:*' -printf '%h %l\n' 2>/dev/null | while read -r fd socket; do

@@ -8,6 +8,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/foreign"
+	"github.com/droverctl/drover/provision/internal/listener"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
@@ -21,7 +22,7 @@ var listenersScript string
 
 // ListenersScript defines the shell function listeners, whose output ParseListeners
 // reads.
-func ListenersScript() string { return listenersScript }
+func ListenersScript() string { return listener.SocketsScript() + listenersScript }
 
 // marker starts each section header in the script's output.
 const marker = "@@drover-survey@@ "
@@ -43,7 +44,7 @@ func (s Scope) script(meanwhile string) string {
 	return host.Header("survey", [][2]string{
 		{"commands", list(s.Commands)}, {"units", list(s.Units)}, {"names", list(s.Names)}, {"files", list(s.Files)},
 		{"authorities", list(authorities())}, {"marker", marker},
-	}...) + listenersScript + sudoScript + "meanwhile() {\n" + meanwhile + "}\n" +
+	}...) + ListenersScript() + sudoScript + "meanwhile() {\n" + meanwhile + "}\n" +
 		"foreign() (\nroot=\nexec </dev/null 2>/dev/null\n" + foreign.Script(true) + ")\n" + script
 }
 

@@ -89,7 +89,7 @@ func TestListenersUnit(t *testing.T) {
 			); err != nil {
 				t.Fatal(err)
 			}
-			out, err := exec.Command("sh", "-c", strings.ReplaceAll(listenersScript, "/proc", proc)+"\nlisteners").Output()
+			out, err := exec.Command("sh", "-c", strings.ReplaceAll(ListenersScript(), "/proc", proc)+"\nlisteners").Output()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -222,7 +222,7 @@ func TestAuthorities(t *testing.T) {
 // The script writes nothing: nowhere but to its own output and to nothing at all,
 // and by no command that is not known to look only.
 func TestTheScriptOnlyLooks(t *testing.T) {
-	for _, m := range regexp.MustCompile(`>+\s*(\S+)`).FindAllStringSubmatch(listenersScript+script, -1) {
+	for _, m := range regexp.MustCompile(`>+\s*(\S+)`).FindAllStringSubmatch(ListenersScript()+script, -1) {
 		if to := strings.TrimRight(m[1], `;)"`); to != "/dev/null" && to != "&1" {
 			t.Errorf("it writes to %s", to)
 		}
