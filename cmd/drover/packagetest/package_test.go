@@ -57,8 +57,8 @@ func build(t *testing.T) string {
 func TestPackage(t *testing.T) {
 	deb := build(t)
 	t.Run("lintian", func(t *testing.T) {
-		if os.Getenv("DROVER_SOAK") == "" {
-			t.Skip("it takes minutes: make soak PART=package")
+		if _, err := exec.LookPath("lintian"); err != nil {
+			t.Skip("lintian is not installed: `.ci/tools` installs it on Debian")
 		}
 		run(t, "lintian", "--no-cfg", "--fail-on", "error", deb)
 	})
