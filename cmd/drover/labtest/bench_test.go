@@ -26,21 +26,19 @@ func BenchmarkBootstrap(b *testing.B) {
 		b.Run(fmt.Sprintf("%d+%d", size.Masters, size.Nodes), func(b *testing.B) {
 			c := &cluster{lab: benchLab, shape: size}
 			b.Cleanup(func() { c.Run(b, "down") })
-			var took time.Duration
+			var took []time.Duration
 			var cost provision.Traffic
-			rounds := 0
 			for b.Loop() {
 				c.Must(b, "down")
 				c.up(b)
 				s := watchBootstrap(b, c.path())
 				// Not b.Log, which keeps only the first lines.
 				fmt.Printf("\n%d masters, %d nodes, %d BIG-IPs: %s\n%s\n", size.Masters, size.Nodes, size.Routers, s.took.Round(100*time.Millisecond), s.table())
-				took += s.took
+				took = append(took, s.took)
 				cost = s.cost
-				rounds++
 			}
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(took.Seconds()/float64(rounds), "s")
+			b.ReportMetric(median(took), "s")
 			b.ReportMetric(float64(cost.Sent)/1e6, "MB-sent")
 			b.ReportMetric(float64(cost.Commands), "ssh-commands")
 		})

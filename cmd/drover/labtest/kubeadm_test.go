@@ -8,18 +8,19 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
-
-	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 	"text/tabwriter"
 	"text/template"
 	"time"
+
+	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 )
 
 // BenchmarkKubeadm makes a small cluster as drover does and by hand with kubeadm,
 // one after the other on new machines of the same lab, and tells the ratio of the
-// two. The setting favours kubeadm: its machines have every program and image before
+// medians (-benchtime 5x for five rounds). The setting favours kubeadm: its machines have every program and image before
 // the clock starts, where drover's fetch them while it runs, and it comes second,
 // when all that it reads is in memory.
 func BenchmarkKubeadm(b *testing.B) {
@@ -28,7 +29,7 @@ func BenchmarkKubeadm(b *testing.B) {
 	b.Cleanup(func() { c.Run(b, "down") })
 	images := filepath.Join(b.TempDir(), "images.tar")
 	kubeadmImages(b, images)
-	var drover, kubeadm time.Duration
+	var drover, kubeadm []time.Duration
 	for b.Loop() {
 		c.Must(b, "down")
 		c.up(b)
@@ -39,13 +40,18 @@ func BenchmarkKubeadm(b *testing.B) {
 		k := c.byHand(b, oneLab.Components(b).Artifact(b, "kubelet").Version)
 		fmt.Printf("\n1 master, 1 node by hand with kubeadm, programs and images in place: %s\n%s", k.took().Round(100*time.Millisecond), k.table())
 		fmt.Printf("drover, from bare machines: %s, %.2f times as long\n", s.took.Round(100*time.Millisecond), s.took.Seconds()/k.took().Seconds())
-		drover += s.took
-		kubeadm += k.took()
+		drover, kubeadm = append(drover, s.took), append(kubeadm, k.took())
 	}
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(drover.Seconds()/float64(b.N), "drover-s")
-	b.ReportMetric(kubeadm.Seconds()/float64(b.N), "kubeadm-s")
-	b.ReportMetric(drover.Seconds()/kubeadm.Seconds(), "ratio")
+	b.ReportMetric(median(drover), "drover-s")
+	b.ReportMetric(median(kubeadm), "kubeadm-s")
+	b.ReportMetric(median(drover)/median(kubeadm), "ratio")
+}
+
+// median returns the median of the times, in seconds.
+func median(times []time.Duration) float64 {
+	sorted := slices.Sorted(slices.Values(times))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]).Seconds() / 2
 }
 
 // laps are steps that were done one after the other.
