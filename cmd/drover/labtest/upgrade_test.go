@@ -13,6 +13,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -167,6 +168,11 @@ func renamed(name string, content []byte) ([]byte, error) {
 	}
 }
 
+// kubeletOutage prints the seconds from the first start of the broken kubelet to the last start of the unit, if a host
+// has tried that kubelet.
+const kubeletOutage = `tried=$(journalctl -u kubelet -o short-unix | grep -m 1 'this kubelet does not start' | cut -d . -f 1)
+[ -z "$tried" ] || echo $(($(date +%s -d "$(systemctl show kubelet -P ExecMainStartTimestamp)") - tried))`
+
 // upgrades: a patch release of Kubernetes and etcd comes under load. A kubelet that does not start is switched
 // back before any other host is touched; then the same command, with a release that does, ends the upgrade.
 // Clients behind the routers are answered all the time, no write is lost, and no pod restarts.
@@ -198,6 +204,14 @@ func (c *cluster) upgrades(t *testing.T, compiled map[string]string) {
 	}
 	if got := kubelets(); got != strings.TrimSpace(strings.Repeat("v1.37.2 ", 5)) {
 		t.Errorf("after it the kubelets are %s", got)
+	}
+	var outages []string
+	for _, h := range c.hosts() {
+		outages = append(outages, strings.Fields(c.ssh(t, h, kubeletOutage))...)
+	}
+	t.Logf("seconds until the former kubelet ran again: %s", outages)
+	if seconds, err := strconv.Atoi(strings.Join(outages, " ")); err != nil || seconds > 60 {
+		t.Errorf("want one host that tried the new kubelet and was back within a minute; the seconds are %q", outages)
 	}
 
 	mirror.mu.Lock()

@@ -89,6 +89,7 @@ func (u *upgrading) isMaster(name string) bool {
 
 // snapshot returns the step that takes a snapshot on a master. With keep, it stays until the next upgrade. There is no
 // step if no member answers: an earlier run has then stopped etcd, after its own snapshot. Otherwise the preconditions refuse.
+// It does not fall back to another master: the snapshot that is kept must replace the one from the upgrade before.
 func (u *upgrading) snapshot(name string, keep bool) []resource.Resource {
 	members := u.in.Observed.Etcd.Status.Members
 	i := slices.IndexFunc(members, func(m etcd.MemberStatus) bool { return m.Answers() && !m.Learner && u.isMaster(m.Name) })

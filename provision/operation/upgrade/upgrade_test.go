@@ -210,3 +210,14 @@ func TestRefused(t *testing.T) {
 		}
 	}
 }
+
+// etcd refuses a snapshot of a learner.
+func TestNoSnapshotOnALearner(t *testing.T) {
+	in := input(t)
+	members := in.Observed.Etcd.Status.Members
+	members[0].Learner = true
+	u := upgrading{in: in}
+	if got, want := u.snapshot("etcd", true)[0].Item().ID, plan.NewID(members[1].Name, "snapshot", "etcd"); got != want {
+		t.Errorf("the snapshot is %s, want %s", got, want)
+	}
+}
