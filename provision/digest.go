@@ -1,12 +1,11 @@
 package provision
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/host"
 )
 
 // digestOf returns a digest of an inventory. The cluster-wide lock and the run history record it, so that runs can
@@ -30,8 +29,7 @@ func digestOf(c *inventory.Cluster) string {
 	if err != nil {
 		return ""
 	}
-	sum := sha256.Sum256(text)
-	return "sha256:" + hex.EncodeToString(sum[:])
+	return host.Digest(text)
 }
 
 // withoutLocalPaths returns SSH settings without local paths.

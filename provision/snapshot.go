@@ -2,9 +2,9 @@ package provision
 
 import (
 	"context"
-	"errors"
 	"maps"
 
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/snapshot"
 )
@@ -40,7 +40,7 @@ func (l *Lock) unusable(s LockState) map[string]error {
 // takeSnapshot tries the masters in order until one succeeds.
 func (l *Lock) takeSnapshot(ctx context.Context, unreachable map[string]error, to string) (Snapshot, error) {
 	out := Snapshot{SchemaVersion: 1, Unreachable: unreachable}
-	var errs []error
+	var masters []host.Writer
 	for _, m := range l.client.cluster.KubeMasters {
 		if unreachable[m.Name] != nil {
 			continue
@@ -49,26 +49,21 @@ func (l *Lock) takeSnapshot(ctx context.Context, unreachable map[string]error, t
 		if err != nil {
 			return out, err
 		}
-		t, err := snapshot.Take(ctx, w, l.client.options.Now())
-		if err != nil {
-			if ctx.Err() != nil {
-				return out, context.Cause(ctx)
-			}
-			errs = append(errs, err)
-			continue
-		}
-		out.Taken = t
-		if to == "" {
-			return out, nil
-		}
-		// The snapshot contains the cluster's Secrets. SecretsReader fails if sudo on the master would log the
-		// output.
-		master, err := l.client.fleet.SecretsReader(ctx, m.Name)
-		if err != nil {
-			return out, err
-		}
-		out.Copy = to
-		return out, snapshot.Copy(ctx, master, t, to)
+		masters = append(masters, w)
 	}
-	return out, fleet.WithUnreachable(unreachable, errors.Join(errs...))
+	taken, err := snapshot.TakeOnAny(ctx, masters, l.client.options.Now())
+	if err != nil {
+		return out, fleet.WithUnreachable(unreachable, err)
+	}
+	out.Taken = taken
+	if to == "" {
+		return out, nil
+	}
+	// The snapshot contains the cluster's Secrets. SecretsReader fails if sudo on the master would log the output.
+	master, err := l.client.fleet.SecretsReader(ctx, taken.Host)
+	if err != nil {
+		return out, err
+	}
+	out.Copy = to
+	return out, snapshot.Copy(ctx, master, taken, to)
 }

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// Earlier versions of go-runewidth make each start of drover take three times as long: findings/runewidth-init.sh.
+// Earlier versions of go-runewidth make each start of drover take about twice as long: findings/runewidth-init.sh.
 func TestNoSlowInit(t *testing.T) {
 	text, err := os.ReadFile("../../../go.mod")
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/host"
 )
 
 // Lock pins the expected digests of release files (binaries, archives and manifests) and of images. It is stored in
@@ -186,7 +187,7 @@ func (f Fetcher) Small(ctx context.Context, r Release, lock Lock) ([]byte, error
 	want := lock.Files[r.Path]
 	cached := filepath.Join(f.Cache, strings.ReplaceAll(want, ":", "-"))
 	if f.Cache != "" && want != "" {
-		if content, err := os.ReadFile(cached); err == nil && digestOf(string(content)) == want {
+		if content, err := os.ReadFile(cached); err == nil && host.Digest(content) == want {
 			return content, nil
 		}
 	}
@@ -194,7 +195,7 @@ func (f Fetcher) Small(ctx context.Context, r Release, lock Lock) ([]byte, error
 	if err := f.fetch(ctx, URL(f.Cluster, r), &content); err != nil {
 		return nil, err
 	}
-	if have := digestOf(string(content.bytes)); have != want {
+	if have := host.Digest(content.bytes); have != want {
 		return nil, &DigestError{URL(f.Cluster, r), want, have}
 	}
 	if f.Cache != "" {
@@ -204,11 +205,6 @@ func (f Fetcher) Small(ctx context.Context, r Release, lock Lock) ([]byte, error
 		}
 	}
 	return content.bytes, nil
-}
-
-func digestOf(content string) string {
-	sum := sha256.Sum256([]byte(content))
-	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
 // limitedBuffer is a writer with a maximum size of 16 MiB.

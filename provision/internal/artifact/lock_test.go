@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/host"
 )
 
 // A lock only grows. Digests are only replaced on request, those of other versions stay, and a file
@@ -91,3 +92,5 @@ func TestSmallIsKept(t *testing.T) {
 		t.Errorf("what was changed in the cache is taken: %q", got)
 	}
 }
+
+func digestOf(content string) string { return host.Digest([]byte(content)) }

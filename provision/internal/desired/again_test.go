@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/pki"
@@ -105,7 +106,7 @@ func leave(t *testing.T, world resource.Observation, rs []resource.Resource, bun
 	snap := world.Hosts[master]
 	snap.Files, snap.Texts = map[string]facts.File{}, map[string]string{}
 	put := func(f pki.File, content []byte) {
-		snap.Files[f.Path] = facts.File{Mode: f.Mode, Owner: f.Owner, Size: int64(len(content)), SHA256: digest(content)}
+		snap.Files[f.Path] = facts.File{Mode: f.Mode, Owner: f.Owner, Size: int64(len(content)), SHA256: host.Digest(content)}
 	}
 	for _, f := range trust.Files()[:2] {
 		put(f, bundle.Content(f.Path))

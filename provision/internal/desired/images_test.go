@@ -10,6 +10,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -51,7 +52,7 @@ func TestContainerdRunsOnWithTheSamePauseImage(t *testing.T) {
 		t.Errorf("containerd restarts: %s", d)
 	}
 	for what, content := range map[string][]byte{"its tag": tagged.Content, "its digest": locked.Content} {
-		there := facts.Snapshot{Files: map[string]facts.File{locked.Path: {SHA256: digest(content), Mode: 0o644, Owner: "root:root"}}}
+		there := facts.Snapshot{Files: map[string]facts.File{locked.Path: {SHA256: host.Digest(content), Mode: 0o644, Owner: "root:root"}}}
 		have, err := locked.Observe(t.Context(), resource.Observation{Hosts: map[string]facts.Snapshot{"n": there}})
 		if d := cmp.Diff(locked.Item().Want, have); err != nil || d != "" {
 			t.Errorf("a host that has it by %s is changed: %v %s", what, err, d)

@@ -3,8 +3,6 @@ package desired
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -57,7 +55,7 @@ func (b *builder) etcdJoin(h inventory.Host) resource.Step {
 			if err != nil {
 				return err
 			}
-			written = digest(file.Content)
+			written = host.Digest(file.Content)
 			return w.WriteLast(ctx, out, host.File{Path: file.Path, Content: file.Content, FileMeta: host.FileMeta{Mode: file.Mode}})
 		},
 	}
@@ -274,9 +272,4 @@ func remove(ctx context.Context, w resource.Env, hostname, path string) error {
 	w.DiscardProbe() // the host state that was read with the previous write is about to be outdated
 	_, err = out.Run(ctx, host.Cmd{Argv: []string{"rm", "-f", "--", path}})
 	return err
-}
-
-func digest(content []byte) string {
-	sum := sha256.Sum256(content)
-	return "sha256:" + hex.EncodeToString(sum[:])
 }

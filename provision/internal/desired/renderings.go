@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/calico"
 )
 
@@ -51,9 +52,9 @@ func (r *Renderings) all(from any, render func() ([]manifests.File, error)) ([]r
 // withDigests computes the digests of a rendered file.
 func withDigests(f manifests.File) rendering {
 	former := manifests.Former(f.Content)
-	r := rendering{File: f, digest: digest(former)}
+	r := rendering{File: f, digest: host.Digest(former)}
 	if !bytes.Equal(former, f.Content) {
-		r.ownDigest = digest(f.Content)
+		r.ownDigest = host.Digest(f.Content)
 	}
 	return r
 }

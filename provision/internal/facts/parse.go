@@ -124,7 +124,7 @@ func (s *parser) files(body string) error {
 	if len(s.Files) == 0 {
 		s.Files = make(map[string]File, strings.Count(body, "\n=8")+strings.Count(body, "\n=a")) // regular files and links
 	}
-	err := eachLine(body, func(line string) error {
+	err := host.EachLine(body, func(line string) error {
 		if stat, ok := strings.CutPrefix(line, "="); ok {
 			return s.file(stat)
 		}
@@ -154,7 +154,7 @@ func (s *parser) contents(body string) error {
 		lines = lines[:0]
 	}
 	defer flush()
-	return eachLine(body, func(line string) error {
+	return host.EachLine(body, func(line string) error {
 		name, text, isPair := strings.Cut(line, "\x00")
 		switch {
 		case line[0] == '=': // output of stat, which files has parsed
@@ -249,7 +249,7 @@ const withoutFiles = "init.scope"
 func (s *parser) units(body string) {
 	enabled := false // a unit was enabled since the last daemon-reload
 	for _, block := range strings.Split(body, "\n\n") {
-		kv := pairs(block)
+		kv := host.Pairs(block)
 		if kv["Id"] == withoutFiles {
 			enabled = enabled || kv["NeedDaemonReload"] == "yes"
 		}
@@ -267,27 +267,4 @@ func (s *parser) units(body string) {
 			s.Units[name] = u
 		}
 	}
-}
-
-// pairs parses lines of the form KEY=VALUE.
-func pairs(body string) map[string]string {
-	m := map[string]string{}
-	for line := range strings.Lines(body) {
-		if k, v, ok := strings.Cut(strings.TrimRight(line, "\n"), "="); ok {
-			m[k] = v
-		}
-	}
-	return m
-}
-
-func eachLine(body string, do func(string) error) error {
-	for line := range strings.Lines(body) {
-		if line = strings.TrimRight(line, "\n"); line == "" {
-			continue
-		}
-		if err := do(line); err != nil {
-			return err
-		}
-	}
-	return nil
 }

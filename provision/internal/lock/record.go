@@ -73,28 +73,12 @@ func Parse(name, text string) (Entry, bool) {
 	if err != nil {
 		return Entry{}, false
 	}
+	kv := host.Pairs(text)
 	e := Entry{Epoch: epoch}
-	for l := range strings.Lines(text) {
-		k, v, _ := strings.Cut(strings.TrimRight(l, "\n"), "=")
-		switch k {
-		case "run":
-			e.Run = v
-		case "owner":
-			e.Owner = v
-		case "pid":
-			e.PID, _ = strconv.Atoi(v) // 0 is unknown
-		case "process":
-			e.Process = v
-		case "since":
-			e.Since, _ = time.Parse(time.RFC3339, v) // zero is unknown
-		case "reason":
-			e.Reason = v
-		case "inventory":
-			e.Inventory = v
-		case "released":
-			e.Released = true
-		}
-	}
+	e.Run, e.Owner, e.Process, e.Reason, e.Inventory = kv["run"], kv["owner"], kv["process"], kv["reason"], kv["inventory"]
+	e.PID, _ = strconv.Atoi(kv["pid"])                 // 0 is unknown
+	e.Since, _ = time.Parse(time.RFC3339, kv["since"]) // zero is unknown
+	_, e.Released = kv["released"]
 	return e, true
 }
 

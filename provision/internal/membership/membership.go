@@ -7,6 +7,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/host"
 )
 
 // Dir is drover's state directory on a host.
@@ -87,19 +88,10 @@ func (n Note) Matches(o Note) bool {
 
 // Parse parses a membership file.
 func Parse(text string) Note {
-	n := Note{Settings: Settings{}}
-	for line := range strings.Lines(text) {
-		k, v, _ := strings.Cut(strings.TrimSpace(line), "=")
-		switch k {
-		case "cluster":
-			n.Cluster = v
-		case "uid":
-			n.UID = v
-		case "host":
-			n.Host = v
-		default:
-			n.Settings[k] = v
-		}
+	kv := host.Pairs(text)
+	n := Note{Cluster: kv["cluster"], UID: kv["uid"], Host: kv["host"], Settings: kv}
+	for _, key := range []string{"cluster", "uid", "host"} {
+		delete(n.Settings, key)
 	}
 	return n
 }

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/droverctl/drover/provision/host"
 )
 
 // NotePath is the file in which a drover run records that it may have disabled a host's Puppet agent. The
@@ -52,17 +54,7 @@ type Note struct {
 	Lock  string // the file that disables the agent
 }
 
-func parseNote(text string) (n Note) {
-	for line := range strings.Lines(text) {
-		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		switch key {
-		case "run":
-			n.Run = value
-		case "since":
-			n.Since = value
-		case "lock":
-			n.Lock = value
-		}
-	}
-	return n
+func parseNote(text string) Note {
+	kv := host.Pairs(text)
+	return Note{Run: kv["run"], Since: kv["since"], Lock: kv["lock"]}
 }

@@ -36,7 +36,7 @@ func FileID(hostname, path string) plan.ID { return plan.NewID(hostname, "file",
 // Item returns the wanted digest, mode and owner.
 func (f File) Item() plan.Item {
 	if f.Digest == "" {
-		f.Digest = digest(f.Content)
+		f.Digest = host.Digest(f.Content)
 	}
 	return plan.Item{ID: FileID(f.Host, f.Path), Needs: f.Needs, At: f.At, Want: plan.State{
 		"content": f.Digest, "mode": modeText(f.Mode), "owner": ownerText(f.Owner),

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -80,7 +81,7 @@ func ContentOf(value any) string {
 	if err != nil {
 		panic(fmt.Sprintf("resource: a content without a JSON form: %v", err)) // only called with drover's own types
 	}
-	return digest(text)
+	return host.Digest(text)
 }
 
 // Scope is empty: an object is not read on a host.

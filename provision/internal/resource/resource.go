@@ -2,8 +2,6 @@ package resource
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -136,12 +134,6 @@ func (s Observation) snapshot(id plan.ID) (facts.Snapshot, error) {
 	return snap, nil
 }
 
-// digest returns the digest of a content as it appears in states.
-func digest(content []byte) string {
-	sum := sha256.Sum256(content)
-	return "sha256:" + hex.EncodeToString(sum[:])
-}
-
 // DigestOf returns a digest of the wanted states of items, such as the inputs with which a unit was
 // started.
 func DigestOf(items ...plan.Item) string {
@@ -162,7 +154,7 @@ func DigestOf(items ...plan.Item) string {
 			word(i.Want[k])
 		}
 	}
-	return digest(text)
+	return host.Digest(text)
 }
 
 // wrapScript wraps a script in a function, so that it only runs if sh received all of it. A truncated

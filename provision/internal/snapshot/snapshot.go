@@ -88,6 +88,23 @@ func Take(ctx context.Context, master host.Writer, now time.Time) (Taken, error)
 	return take(ctx, master, now, defaultLayout())
 }
 
+// TakeOnAny tries the masters in order and returns the first snapshot that is taken. If none is, the error has each
+// master's reason.
+func TakeOnAny(ctx context.Context, masters []host.Writer, now time.Time) (Taken, error) {
+	errs := []error{errors.New("no master could take a snapshot of etcd (`drover status` shows etcd, `drover facts` the free room on disks)")}
+	for _, master := range masters {
+		t, err := Take(ctx, master, now)
+		if err == nil {
+			return t, nil
+		}
+		if ctx.Err() != nil {
+			return Taken{}, context.Cause(ctx)
+		}
+		errs = append(errs, err)
+	}
+	return Taken{}, errors.Join(errs...)
+}
+
 // take runs snapshot.sh, with its optional arguments in more.
 func take(ctx context.Context, master Runner, now time.Time, a layout, more ...string) (Taken, error) {
 	name := now.UTC().Format(nameLayout)

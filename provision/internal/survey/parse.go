@@ -65,10 +65,11 @@ func (p *parser) section(name, body string) (err error) {
 		p.finish, err = parseUnixTime(body)
 	case "nested": // the output of another script, which ProbeWith reads
 	case "os":
-		kv := pairs(body)
-		p.OS = OS{ID: kv["ID"], Version: kv["VERSION_ID"], Name: kv["PRETTY_NAME"]}
+		kv := host.Pairs(body)
+		value := func(key string) string { return strings.Trim(kv[key], `"'`) } // os-release may quote it
+		p.OS = OS{ID: value("ID"), Version: value("VERSION_ID"), Name: value("PRETTY_NAME")}
 	case "machine":
-		return p.machine(pairs(body))
+		return p.machine(host.Pairs(body))
 	case "sudo": // follows the section "machine", which sets p.Sudo
 		if !p.Sudo {
 			return nil
@@ -79,17 +80,17 @@ func (p *parser) section(name, body string) (err error) {
 		}
 		p.SudoLogs = logs
 	case "links":
-		return eachLine(body, p.link)
+		return host.EachLine(body, p.link)
 	case "addresses":
-		return eachLine(body, p.address)
+		return host.EachLine(body, p.address)
 	case "routes":
-		return eachLine(body, p.route)
+		return host.EachLine(body, p.route)
 	case "networkend": // printed only if the interfaces and routes could be listed
 		p.NetworkSeen = true
 	case "resolv":
 		p.resolv(body)
 	case "resolves":
-		for name, found := range pairs(body) {
+		for name, found := range host.Pairs(body) {
 			if p.Resolves == nil {
 				p.Resolves = map[string]bool{}
 			}
@@ -98,7 +99,7 @@ func (p *parser) section(name, body string) (err error) {
 	case "listeners":
 		p.Listeners, err = ParseListeners(body)
 	case "disks":
-		return eachLine(body, p.disk)
+		return host.EachLine(body, p.disk)
 	case "readonly":
 		p.ReadOnly = strings.Fields(body)
 	case "commands":
@@ -108,7 +109,7 @@ func (p *parser) section(name, body string) (err error) {
 	case "lacks":
 		p.MissingFiles = strings.Fields(body)
 	case "features":
-		for k, v := range pairs(body) {
+		for k, v := range host.Pairs(body) {
 			p.Features[k] = Answer(v)
 		}
 	case "cgroup":
@@ -126,7 +127,7 @@ func (p *parser) section(name, body string) (err error) {
 	case "flushes":
 		p.FlushedBy = strings.TrimSpace(body)
 	case "left": // leftovers of any Kubernetes installation
-		return eachLine(body, p.left)
+		return host.EachLine(body, p.left)
 	case "drove": // traces of earlier drover runs
 		for _, word := range strings.Fields(body) {
 			p.Drover.Member = p.Drover.Member || word == "member"
@@ -210,7 +211,7 @@ func (p *parser) disk(line string) error {
 // under the key Silent.
 func (p *parser) units(body string) {
 	for _, block := range strings.Split(body, "\n\n") {
-		kv := pairs(block)
+		kv := host.Pairs(block)
 		p.SystemdError = cmp.Or(p.SystemdError, kv["Silent"])
 		if kv["Id"] == "" || kv["LoadState"] == "not-found" {
 			continue
@@ -254,7 +255,7 @@ func ParseListeners(body string) ([]Listener, error) {
 		at    netip.AddrPort
 	}
 	var sockets []socket
-	err := eachLine(body, func(line string) error {
+	err := host.EachLine(body, func(line string) error {
 		line, programs, _ := strings.Cut(line, "\t")
 		words := strings.Fields(line)
 		switch {
@@ -309,27 +310,4 @@ func socketAddress(s string) (netip.AddrPort, error) {
 	}
 	a, _ := netip.AddrFromSlice(b)
 	return netip.AddrPortFrom(a, uint16(n)), nil
-}
-
-// pairs reads lines of KEY=VALUE; a value may be quoted as in os-release.
-func pairs(body string) map[string]string {
-	m := map[string]string{}
-	for line := range strings.Lines(body) {
-		if k, v, ok := strings.Cut(strings.TrimRight(line, "\n"), "="); ok {
-			m[k] = strings.Trim(v, `"'`)
-		}
-	}
-	return m
-}
-
-func eachLine(body string, do func(string) error) error {
-	for line := range strings.Lines(body) {
-		if line = strings.TrimSpace(line); line == "" {
-			continue
-		}
-		if err := do(line); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -2,8 +2,6 @@ package trust
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
@@ -178,8 +176,7 @@ func (b *Bundle) Digest(path string) string {
 	if sum, elsewhere := b.digests[path]; elsewhere {
 		return sum
 	}
-	sum := sha256.Sum256(b.shared[path])
-	return "sha256:" + hex.EncodeToString(sum[:])
+	return host.Digest(b.shared[path])
 }
 
 // String returns a placeholder, so that the keys cannot be printed.

@@ -47,19 +47,13 @@ func take(ctx context.Context, access *cluster.Client, reached func(string) (hos
 	if err != nil {
 		return snapshot.Taken{}, err
 	}
-	errs := []error{errors.New("no master could take a snapshot of etcd (`drover status` shows etcd, `drover facts` the free room on disks)")}
+	var connected []host.Writer
 	for _, name := range masters {
-		master, err := reached(name)
-		if err != nil {
-			continue // there is no connection to this member
+		if master, err := reached(name); err == nil {
+			connected = append(connected, master)
 		}
-		t, err := snapshot.Take(ctx, master, now)
-		if err == nil {
-			return t, nil
-		}
-		errs = append(errs, err)
 	}
-	return snapshot.Taken{}, errors.Join(errs...)
+	return snapshot.TakeOnAny(ctx, connected, now)
 }
 
 // voters returns the masters whose etcd member votes and answers, except those for which "but" returns true. The
