@@ -312,11 +312,12 @@ func TestWithoutRoomNoSnapshot(t *testing.T) {
 	if err := os.WriteFile(huge, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Truncate(huge, 1<<50); err != nil {
+	const size = 8 << 40 // ext4 has no files of 16 TiB
+	if err := os.Truncate(huge, size); err != nil {
 		t.Skip(err)
 	}
 	a.db = huge
-	if _, err := take(t.Context(), master{shell: "/bin/sh"}, noon, a); err == nil || !strings.Contains(err.Error(), "a snapshot that leaves etcd some takes 2199023321088 KiB") {
+	if _, err := take(t.Context(), master{shell: "/bin/sh"}, noon, a); err == nil || !strings.Contains(err.Error(), "a snapshot that leaves etcd some takes 17179934720 KiB") {
 		t.Error(err)
 	}
 	if held := a.held(t); len(held) > 0 {
