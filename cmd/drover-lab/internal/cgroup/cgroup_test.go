@@ -243,11 +243,16 @@ func TestRealGroups(t *testing.T) {
 	})
 	start := func(g string) *exec.Cmd {
 		// Its child is born in its group, and outlives it.
-		cmd := exec.Command("sh", "-c", "sleep 600 & wait")
-		if err := cmd.Start(); err != nil {
+		cmd := exec.Command("sh", "-c", "read -r moved; sleep 600 & echo born; wait")
+		in, err := cmd.StdinPipe()
+		out, err2 := cmd.StdoutPipe()
+		if err := errors.Join(err, err2, cmd.Start()); err != nil {
 			t.Fatal(err)
 		}
-		if err := tree.Move(g, cmd.Process.Pid); err != nil {
+		if err := errors.Join(tree.Move(g, cmd.Process.Pid), in.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := out.Read(make([]byte, 8)); err != nil {
 			t.Fatal(err)
 		}
 		return cmd
