@@ -8,14 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
-	"github.com/google/renameio/v2"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
 	v1 "k8s.io/client-go/tools/clientcmd/api/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/droverctl/drover/cmd/internal/atomicfile"
 )
 
 // File is a kubeconfig file to which a Login (a cluster, a user and a context) can be added.
@@ -88,7 +88,7 @@ func (f File) Merge(ctx context.Context, l Login) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, fmt.Errorf("%s: %w", f.Path, err)
 	}
-	if err := replace(f.Path, content); err != nil {
+	if err := atomicfile.Write(f.Path, content, 0o600); err != nil {
 		return Outcome{}, fmt.Errorf("%s was not changed: %w", f.Path, err)
 	}
 	return out, nil
@@ -152,57 +152,4 @@ func lock(ctx context.Context, path string) (unlock func(), err error) {
 			return nil, fmt.Errorf("%s was not changed: another program locks it; if none does, remove %s", path, name)
 		}
 	}
-}
-
-// replace overwrites a file atomically with mode 0600. It follows symbolic links.
-func replace(path string, content []byte) error {
-	path, err := resolve(path)
-	if err != nil {
-		return err
-	}
-	f, err := renameio.NewPendingFile(path, renameio.WithTempDir(filepath.Dir(path)), renameio.WithStaticPermissions(0o600))
-	if err != nil {
-		return err
-	}
-	defer f.Cleanup() //nolint:errcheck // nothing is left of it after a rename
-	info, err := os.Stat(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err == nil { // keep the owner, in case root writes another user's file
-		if was, ok := info.Sys().(*syscall.Stat_t); ok {
-			if err := f.Chown(int(was.Uid), int(was.Gid)); err != nil {
-				return err
-			}
-		}
-	}
-	if _, err := f.Write(content); err != nil {
-		return err
-	}
-	return f.CloseAtomicallyReplace()
-}
-
-// maxLinks is Linux's limit of symbolic links in a path.
-const maxLinks = 40
-
-// resolve follows symbolic links, also to a file that does not exist yet.
-func resolve(path string) (string, error) {
-	for range maxLinks {
-		to, err := os.Readlink(path)
-		if errors.Is(err, syscall.EINVAL) || errors.Is(err, fs.ErrNotExist) { // not a link
-			return path, nil
-		}
-		if err != nil {
-			return "", err
-		}
-		if !filepath.IsAbs(to) { // relative to the link's real directory
-			dir, err := filepath.EvalSymlinks(filepath.Dir(path))
-			if err != nil {
-				return "", err
-			}
-			to = filepath.Join(dir, to)
-		}
-		path = to
-	}
-	return "", fmt.Errorf("%s: too many links", path)
 }
