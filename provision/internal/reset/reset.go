@@ -14,6 +14,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/foreign"
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/lock"
@@ -191,7 +192,7 @@ func (h Host) script(name, end string) string {
 	}
 	return fmt.Sprintf("%s\nwith_backups=%s\nunits=%s\nfiles=%s\ndirs=%s\ncidrs=%s\n%s\n%s\n", name, backups,
 		host.Quote(strings.Join(h.Units, " ")), host.Quote(strings.Join(h.Files, "\n")),
-		host.Quote(strings.Join(h.dirs(), "\n")), host.Quote(strings.Join(networks, " ")), functions, end)
+		host.Quote(strings.Join(h.dirs(), "\n")), host.Quote(strings.Join(networks, " ")), foreign.OursScript+functions, end)
 }
 
 // systemDirs lists system directories, which are never removed.

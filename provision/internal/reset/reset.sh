@@ -3,9 +3,6 @@ PATH=$PATH:/usr/sbin:/sbin
 note=/var/lib/drover/cluster.drover
 started=/var/lib/drover/started
 
-# ours UNIT: drover wrote it, or noted that it started it.
-ours() { grep -qs '^# Written by drover' "/etc/systemd/system/$1" || [ -e "$started/$1.drover" ]; }
-
 # Judged once: the evidence goes before the script ends.
 mine=
 for u in $units; do if ours "$u"; then mine="$mine $u"; fi; done

@@ -1,7 +1,8 @@
 # Who listens for TCP connections, as lines that ParseListeners reads.
 first() { line=; [ -r "$1" ] && IFS= read -r line <"$1"; } # its first line, without a fork
 listeners() {
-  held=' '
+  held=' ' newline='
+'
   for f in /proc/net/tcp /proc/net/tcp6; do
     [ -r "$f" ] || continue
     set -- $(listening "$f")
@@ -23,6 +24,7 @@ listeners() {
       case $l in *kubepods*) pod=yes ;; esac
     done 2>/dev/null <"$p/cgroup"
     first "$p/comm" 2>/dev/null
-    printf 'holder %s %s %s %s\t%s\t%s\n' "$inode" "${p#/proc/}" "${group:-/}" "${pod:-no}" "$(readlink "$p/exe" 2>/dev/null)" "$line"
+    exe=$(readlink "$p/exe" 2>/dev/null)
+    printf 'holder %s %s %s %s\t%s\t%s\n' "$inode" "${p#/proc/}" "${group:-/}" "${pod:-no}" "${exe%%"$newline"*}" "$line"
   done
 }

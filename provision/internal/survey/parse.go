@@ -259,11 +259,11 @@ func ParseListeners(body string) ([]Listener, error) {
 		line, programs, _ := strings.Cut(line, "\t")
 		words := strings.Fields(line)
 		switch {
-		case words[0] == "socket" && len(words) == 3:
+		case len(words) == 3 && words[0] == "socket":
 			at, err := socketAddress(words[2])
 			sockets = append(sockets, socket{words[1], at})
 			return err
-		case words[0] == "holder" && len(words) == 5:
+		case len(words) == 5 && words[0] == "holder":
 			if _, known := holders[words[1]]; known {
 				return nil
 			}

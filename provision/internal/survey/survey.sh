@@ -89,12 +89,6 @@ if [ -w /proc/sys/net/ipv4/ip_forward ]; then echo ip_forward=yes; else echo ip_
 
 section cgroup; if [ -e /sys/fs/cgroup/cgroup.controllers ]; then echo 2; elif [ -d /sys/fs/cgroup ]; then echo 1; fi
 
-ours() {
-  [ -e "/var/lib/drover/started/$1.drover" ] && return 0
-  first "/etc/systemd/system/$1"
-  case $line in '# Written by drover'*) return 0 ;; esac
-  return 1
-}
 section ours
 for u in $units; do if ours "$u"; then echo "$u"; fi; done
 

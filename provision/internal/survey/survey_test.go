@@ -84,6 +84,7 @@ func TestListenersUnit(t *testing.T) {
 			proc := t.TempDir()
 			if err := errors.Join(
 				os.MkdirAll(proc+"/net", 0o755), os.MkdirAll(proc+"/42/fd", 0o755), os.Symlink("socket:[777]", proc+"/42/fd/3"),
+				os.Symlink("/opt/two\nlines/haproxy", proc+"/42/exe"),
 				os.WriteFile(proc+"/net/tcp", []byte("  sl\n 0: 0100007F:192B 00000000:0000 0A 0:0 0:0 0 0 0 777 1\n"), 0o644),
 				os.WriteFile(proc+"/42/cgroup", []byte(groups), 0o644), os.WriteFile(proc+"/42/comm", []byte("haproxy\n"), 0o644),
 			); err != nil {
