@@ -130,7 +130,6 @@ func (j *judgement) authorities(h inventory.Host, f found) {
 }
 
 func (j *judgement) leaves(h inventory.Host, f found) {
-	cas := authorities(h)
 	if h.Role == inventory.RoleMaster && !f.running[manifests.ControllerUnit] {
 		j.trouble(h, "%s does not run, so certificates are not renewed there: run `drover apply`", manifests.ControllerUnit)
 	}
@@ -139,7 +138,7 @@ func (j *judgement) leaves(h inventory.Host, f found) {
 		if !ok {
 			continue
 		}
-		ca := cas[slices.IndexFunc(cas, func(ca pki.CA) bool { return ca.Name == c.CA })]
+		ca := pki.CANamed(c.CA)
 		issuer, by := f.files[ca.Cert.Path], ByApply
 		switch foreign := c.Foreign(cert.Description, issuer.Description); {
 		case issuer.KeyID == "": // reported with the CAs

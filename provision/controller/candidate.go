@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // candidate stands for election again and again, and can resign.
@@ -22,10 +24,7 @@ func (c *candidate) stand(ctx context.Context, elect func(context.Context)) {
 		c.end.Store(&end)
 		elect(term)
 		if end(nil); errors.Is(context.Cause(term), errResigned) {
-			select {
-			case <-ctx.Done():
-			case <-time.After(c.pause):
-			}
+			_ = wait.Sleep(ctx, c.pause) // the loop ends with ctx
 		}
 	}
 }

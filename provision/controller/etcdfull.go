@@ -10,6 +10,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/controller/loop"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // fullEvery is how often a controller asks whether etcd is full. After the alarm is cleared, the loops of a new leader
@@ -21,10 +22,8 @@ const fullEvery = 5 * time.Second
 func (l *leader) whileFull(ctx context.Context, one loop.Loop, full func(context.Context) bool) {
 	await := func(want bool) bool {
 		for {
-			select {
-			case <-ctx.Done():
+			if wait.Sleep(ctx, fullEvery) != nil {
 				return false
-			case <-time.After(fullEvery):
 			}
 			if full(ctx) == want {
 				return true

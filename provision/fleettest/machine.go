@@ -132,7 +132,7 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle("drover-policy", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	// This script asks how long a unit has been running. The answer is a day, without restarts.
 	m.Handle("drover-lasts", func(*hosttest.State, hosttest.Call) host.Result {
-		return host.Result{Stdout: []byte("NRestarts=0\nExecMainStartTimestampMonotonic=1000000\n86400.00 80000.00\n")}
+		return host.Result{Stdout: []byte("NRestarts=0\nExecMainStartTimestampMonotonic=1000000\nuptime=86400.00\n")}
 	})
 	m.Handle("drover-etcd-snapshot-read", readSnapshot)
 	conf := hosttest.Config{Keys: []ssh.PublicKey{f.key}, Latency: f.conf.Latency, Bandwidth: f.conf.Bandwidth, Tunnel: f.tunnel}

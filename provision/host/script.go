@@ -25,8 +25,12 @@ func (s Script) Cmd() Cmd {
 // Header returns the start of a script: the comment "# drover NAME", which identifies it, a locale and PATH that do
 // not depend on the user, and variables as pairs of name and value.
 func Header(name string, variables ...[2]string) string {
+	return "# drover " + name + "\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n" + Variables(variables...)
+}
+
+// Variables returns script lines that set shell variables. Each is a pair of name and value.
+func Variables(variables ...[2]string) string {
 	var b strings.Builder
-	b.WriteString("# drover " + name + "\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n")
 	for _, v := range variables {
 		b.WriteString(v[0] + "=" + Quote(v[1]) + "\n")
 	}

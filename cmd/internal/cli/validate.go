@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -23,14 +22,7 @@ const (
 // String, Set and Type make failOn a flag.
 func (f *failOn) String() string { return string(*f) }
 
-func (f *failOn) Set(s string) error {
-	switch v := failOn(s); v {
-	case failOnError, failOnWarn:
-		*f = v
-		return nil
-	}
-	return fmt.Errorf("want %s or %s", failOnError, failOnWarn)
-}
+func (f *failOn) Set(s string) error { return view.SetOneOf(f, s, f.Words()) }
 
 func (f *failOn) Type() string    { return "severity" }
 func (f *failOn) Words() []string { return []string{string(failOnError), string(failOnWarn)} }

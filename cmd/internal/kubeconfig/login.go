@@ -3,7 +3,6 @@ package kubeconfig
 import (
 	"bytes"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +12,7 @@ import (
 
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
+	certutil "k8s.io/client-go/util/cert"
 )
 
 // Login is a cluster, a user and a context of a kubeconfig, all with the same name. It contains a
@@ -178,23 +178,8 @@ func load(data []byte, file, dir string) ([]*x509.Certificate, error) {
 
 // certificates parses PEM. It returns at least one certificate, or an error.
 func certificates(text []byte) ([]*x509.Certificate, error) {
-	var out []*x509.Certificate
-	for {
-		var block *pem.Block
-		if block, text = pem.Decode(text); block == nil {
-			break
-		}
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, cert)
-	}
-	if len(out) == 0 {
+	if len(text) == 0 {
 		return nil, errors.New("there is none")
 	}
-	return out, nil
+	return certutil.ParseCertsPEM(text)
 }

@@ -28,14 +28,7 @@ func (f *LogFormat) String() string { return string(*f) }
 func (f *LogFormat) Words() []string { return []string{string(LogText), string(LogJSON)} }
 
 // Set parses the flag's value.
-func (f *LogFormat) Set(s string) error {
-	switch v := LogFormat(s); v {
-	case LogText, LogJSON:
-		*f = v
-		return nil
-	}
-	return fmt.Errorf("want %s or %s", LogText, LogJSON)
-}
+func (f *LogFormat) Set(s string) error { return SetOneOf(f, s, f.Words()) }
 
 // Type returns the placeholder for the flag's value in help texts.
 func (f *LogFormat) Type() string { return "format" }

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/droverctl/drover/provision/report"
 )
@@ -41,14 +43,7 @@ func (f *Format) String() string { return string(*f) }
 func (f *Format) Words() []string { return []string{string(Text), string(JSON)} }
 
 // Set parses the flag's value: text or json.
-func (f *Format) Set(s string) error {
-	switch v := Format(s); v {
-	case Text, JSON:
-		*f = v
-		return nil
-	}
-	return fmt.Errorf("want %s or %s", Text, JSON)
-}
+func (f *Format) Set(s string) error { return SetOneOf(f, s, f.Words()) }
 
 // Type returns the name of the flag's value in help texts.
 func (f *Format) Type() string { return "format" }
@@ -60,13 +55,7 @@ type FormatOrHTML struct{ Format }
 func (f *FormatOrHTML) Words() []string { return append(f.Format.Words(), string(HTML)) }
 
 // Set parses the flag's value: text, json or html.
-func (f *FormatOrHTML) Set(s string) error {
-	if s != string(HTML) && f.Format.Set(s) != nil {
-		return fmt.Errorf("want %s, %s or %s", Text, JSON, HTML)
-	}
-	f.Format = Format(s)
-	return nil
-}
+func (f *FormatOrHTML) Set(s string) error { return SetOneOf(&f.Format, s, f.Words()) }
 
 // Line prints one line of data.
 func (v View) Line(s string) error {
@@ -80,4 +69,14 @@ func (v View) json(document any) error {
 	e.SetIndent("", "  ")
 	e.SetEscapeHTML(false)
 	return e.Encode(document)
+}
+
+// SetOneOf sets a flag's value to s, if that is one of the valid words.
+func SetOneOf[T ~string](value *T, s string, words []string) error {
+	if !slices.Contains(words, s) {
+		last := len(words) - 1
+		return fmt.Errorf("want %s or %s", strings.Join(words[:last], ", "), words[last])
+	}
+	*value = T(s)
+	return nil
 }

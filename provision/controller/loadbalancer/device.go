@@ -14,6 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/icontrol"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // device is the work for one BIG-IP, or one sync group.
@@ -110,7 +111,7 @@ func (d *device) watch(ctx context.Context) {
 			d.queue.Add(key)
 		}
 		d.mu.Unlock()
-		if pause(ctx, stretch(d.s.timing.retry/4, took)) && !failing {
+		if wait.Sleep(ctx, stretch(d.s.timing.retry/4, took)) == nil && !failing {
 			select {
 			case <-ctx.Done():
 			case <-d.doubt:
@@ -186,7 +187,7 @@ func (d *device) healthNow() health {
 // repeat calls do at intervals while the device can be read. It logs a failure that lasts now and then.
 func (d *device) repeat(ctx context.Context, every time.Duration, failure string, do func(context.Context) error) {
 	var logged time.Time
-	for pause(ctx, every) {
+	for wait.Sleep(ctx, every) == nil {
 		if h := d.healthNow(); h.read.IsZero() || h.err != nil {
 			continue
 		}

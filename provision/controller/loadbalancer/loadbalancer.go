@@ -15,6 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/controller/loop"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // timing has the loop's intervals, which tests shorten.
@@ -117,7 +118,7 @@ func (b *balancing) awaitRoles(ctx context.Context) bool {
 		default:
 			b.Log.Error("Services are not balanced: the controller cannot check its roles, and tries again", "err", err)
 		}
-		if last = err; !pause(ctx, b.timing.permit) {
+		if last = err; wait.Sleep(ctx, b.timing.permit) != nil {
 			return false
 		}
 	}
@@ -145,16 +146,6 @@ func (b *balancing) start(ctx context.Context, s *session) (stop func()) {
 		cancel()
 		running.Wait()
 		b.current.Store(nil)
-	}
-}
-
-// pause waits, and reports whether ctx is still live.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // serveOn is how many seconds a pod has to serve after it was deleted, so that the devices stop sending to it first.
@@ -48,7 +49,7 @@ func (a adviser) advise(ctx context.Context, key ltm.Key) (done bool) {
 }
 
 func (a adviser) judge(ctx context.Context, svc *corev1.Service, name string) (done bool) {
-	defer pause(ctx, 100*time.Millisecond) // leaves most of the client's rate to the other queues
+	defer wait.Sleep(ctx, 100*time.Millisecond) // leaves most of the client's rate to the other queues
 	request, cancel := context.WithTimeout(ctx, requestLimit)
 	defer cancel()
 	p, err := a.API.CoreV1().Pods(svc.Namespace).Get(request, name, metav1.GetOptions{})

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/droverctl/drover/provision/internal/membership"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Chore is a Loop that works on the master itself, at its start and then at intervals.
@@ -70,10 +71,8 @@ func (c *Chore) Run(ctx context.Context) {
 		if errors.As(err, new(UnfitError)) {
 			c.env.Resign()
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, c.Every) != nil {
 			return
-		case <-time.After(c.Every):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/droverctl/drover/provision/internal/snapshot"
 	"github.com/droverctl/drover/provision/internal/trust"
 )
 
@@ -84,7 +85,7 @@ func (f *File) verify(ctx context.Context, plain io.Reader) error {
 		return fmt.Errorf("its keys are those of cluster %s, not of %s", uid, f.Manifest.UID)
 	}
 	// age notices a missing end only when it is read.
-	_, err = io.Copy(io.Discard, io.MultiReader(verified(ctx, archive, f.Manifest.Snapshot), plain))
+	_, err = io.Copy(io.Discard, io.MultiReader(snapshot.Verified(ctx, archive, f.Manifest.Snapshot), plain))
 	return err
 }
 
@@ -131,5 +132,5 @@ func (f *File) snapshot(ctx context.Context) (io.ReadCloser, error) {
 	return struct {
 		io.Reader
 		io.Closer
-	}{verified(ctx, archive, f.Manifest.Snapshot), in}, nil
+	}{snapshot.Verified(ctx, archive, f.Manifest.Snapshot), in}, nil
 }

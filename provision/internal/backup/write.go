@@ -4,11 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
-	"fmt"
-	"hash"
 	"io"
 	"path/filepath"
 	"time"
@@ -96,34 +92,8 @@ func (b Backup) archive(ctx context.Context, out io.Writer) error {
 			return err
 		}
 	}
-	if err := add(snapshotEntry, m.Snapshot.Size, verified(ctx, b.Snapshot, m.Snapshot)); err != nil {
+	if err := add(snapshotEntry, m.Snapshot.Size, snapshot.Verified(ctx, b.Snapshot, m.Snapshot)); err != nil {
 		return err
 	}
 	return archive.Close()
-}
-
-// verified returns a reader of a snapshot that ends with io.EOF only if the bytes were those that want describes.
-func verified(ctx context.Context, r io.Reader, want snapshot.Taken) io.Reader {
-	return &verifier{cause: func() error { return context.Cause(ctx) }, from: r, want: want.SHA256, sum: sha256.New()}
-}
-
-type verifier struct {
-	cause func() error // of stopping early
-	from  io.Reader
-	want  string
-	sum   hash.Hash
-}
-
-func (v *verifier) Read(p []byte) (int, error) {
-	if err := v.cause(); err != nil {
-		return 0, err
-	}
-	n, err := v.from.Read(p)
-	v.sum.Write(p[:n])
-	if err == io.EOF {
-		if got := hex.EncodeToString(v.sum.Sum(nil)); got != v.want {
-			err = fmt.Errorf("the snapshot has the digest %s, and had %s when it was taken", got, v.want)
-		}
-	}
-	return n, err
 }

@@ -4,13 +4,15 @@ import (
 	"encoding/json"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/droverctl/drover/provision/internal/kube"
 )
 
 // The labels that mark an object as drover's. The second one distinguishes Calico's objects from
 // drover's others.
 const (
-	managedByLabel = "app.kubernetes.io/managed-by"
-	managedBy      = "drover"
+	managedByLabel = kube.ManagedByLabel
+	managedBy      = kube.ManagedBy
 	partOfLabel    = "app.kubernetes.io/part-of"
 	partOf         = "calico"
 )

@@ -2,10 +2,13 @@ package catalog
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/droverctl/drover/manifests"
 )
 
 // Claims lists the files, systemd units, packages and sysctls that drover is about to change on a host.
@@ -244,11 +247,10 @@ func (r Resource) settingsFile(c Claims) (all []Conflict) {
 	if !isSysctlFile(at) || r.parameters["ensure"] == "absent" {
 		return nil
 	}
-	for line := range strings.Lines(r.parameters["content"]) {
-		key, have, ok := strings.Cut(strings.TrimSpace(line), "=")
-		key = strings.ReplaceAll(strings.TrimSpace(strings.TrimPrefix(key, "-")), "/", ".")
-		if want, claimed := c.Sysctls[key]; ok && claimed && value(have) != value(want) {
-			all = append(all, r.conflict("sysctl "+key, fmt.Sprintf("sets it to %q in %s, but drover to %q", value(have), at, want))...)
+	values, _ := manifests.ParseSysctls(r.parameters["content"])
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if want, claimed := c.Sysctls[key]; claimed && values[key] != value(want) {
+			all = append(all, r.conflict("sysctl "+key, fmt.Sprintf("sets it to %q in %s, but drover to %q", values[key], at, want))...)
 		}
 	}
 	return all

@@ -41,7 +41,7 @@ func (b *builder) controller(h inventory.Host) error {
 		Host: h.Name, Name: manifests.ControllerName, Unit: manifests.ControllerUnit, Binary: b.Controller, Verify: b.Verify, Needs: needs,
 	})
 	// The program counts without its version, so that all versions of drover want the same unit.
-	inputs := slices.Concat(b.files(h, files), []plan.Item{{ID: program.ID}, config, b.sharedItem(h, caFile(pki.ClusterCA))},
+	inputs := slices.Concat(b.files(h, files), []plan.Item{{ID: program.ID}, config, b.sharedItem(h, pki.CANamed(pki.ClusterCA).Cert)},
 		b.certificates(h, pki.MasterCertificates(b.trustCluster(), pki.Host{Name: h.Name, Address: h.Address}), nil, manifests.ControllerName))
 	b.add(resource.Unit{Host: h.Name, Name: manifests.ControllerUnit, Inputs: inputs})
 	return nil

@@ -224,29 +224,13 @@ func (b *builder) system(h inventory.Host, needs []plan.ID) ([]plan.ID, error) {
 			continue
 		}
 		if b.kernel.Values == nil {
-			b.kernel.Values, b.kernel.Optional = sysctls(f.Content)
+			b.kernel.Values, b.kernel.Optional = manifests.ParseSysctls(string(f.Content))
 		}
 		own := b.kernel
 		own.Host, own.Needs = h.Name, ids
 		ids = append(ids, b.add(own).ID)
 	}
 	return ids, nil
-}
-
-// sysctls parses a sysctl.d file, so that the running kernel gets the same values as after a
-// reboot. A dash before a key marks it as optional.
-func sysctls(content []byte) (values map[string]string, optional map[string]bool) {
-	values, optional = map[string]string{}, map[string]bool{}
-	for line := range strings.Lines(string(content)) {
-		line = strings.TrimSpace(line)
-		key, value, ok := strings.Cut(line, "=")
-		if !ok || strings.HasPrefix(line, "#") {
-			continue
-		}
-		key, dash := strings.CutPrefix(strings.TrimSpace(key), "-")
-		values[key], optional[key] = strings.Join(strings.Fields(value), " "), dash
-	}
-	return values, optional
 }
 
 // balancer adds the local load balancer for the API servers, unless the inventory has an endpoint.

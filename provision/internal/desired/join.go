@@ -231,7 +231,7 @@ const joinLimit = 3 * time.Minute
 func (b *builder) credentials(h inventory.Host) ([]host.File, error) {
 	config, err := pki.Kubeconfig{
 		Cluster: b.Cluster.Name, Server: "https://" + b.endpoint(), User: "kubelet",
-		CAFile: caFile(pki.ClusterCA).Path, CertFile: kubeletClientCert, KeyFile: kubeletClientCert,
+		CAFile: pki.CANamed(pki.ClusterCA).Cert.Path, CertFile: kubeletClientCert, KeyFile: kubeletClientCert,
 	}.File()
 	if err != nil {
 		return nil, err

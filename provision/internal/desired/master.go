@@ -1,7 +1,6 @@
 package desired
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -53,7 +52,7 @@ func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
 		first = []plan.ID{begin.ID}
 	}
 	inputs := slices.Concat(b.files(h, files, first...), b.releases(h, artifact.MasterReleases(b.Cluster), "etcd"), certs,
-		[]plan.Item{b.sharedItem(h, caFile(pki.EtcdCA))})
+		[]plan.Item{b.sharedItem(h, pki.CANamed(pki.EtcdCA).Cert)})
 	data := b.add(resource.Dir{Host: h.Name, Path: manifests.EtcdDataDir, Mode: 0o700})
 	// All keys must be on the host before etcd starts: an interrupted run would otherwise leave a
 	// cluster that cannot be completed.
@@ -74,16 +73,6 @@ func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
 	return nil
 }
 
-// caFile returns the certificate file of one of the cluster's CAs.
-func caFile(name pki.CAName) pki.File {
-	for _, ca := range pki.CAs() {
-		if ca.Name == name {
-			return ca.Cert
-		}
-	}
-	panic(fmt.Sprintf("desired: no authority %s", name)) // all names are constants
-}
-
 // apiServer adds a master's API server, which uses only the etcd member on the same host.
 func (b *builder) apiServer(h inventory.Host) error {
 	server := manifests.APIServer{
@@ -97,7 +86,7 @@ func (b *builder) apiServer(h inventory.Host) error {
 	certs := b.certificates(h, pki.MasterCertificates(b.trustCluster(), pki.Host{Name: h.Name, Address: h.Address}), nil,
 		"apiserver", "apiserver-kubelet-client", "apiserver-etcd-client", "front-proxy-client")
 	inputs := slices.Concat(b.files(h, files), b.releases(h, artifact.MasterReleases(b.Cluster), "kube-apiserver"), certs, []plan.Item{
-		b.sharedItem(h, caFile(pki.ClusterCA)), b.sharedItem(h, caFile(pki.EtcdCA)), b.sharedItem(h, caFile(pki.FrontProxyCA)),
+		b.sharedItem(h, pki.CANamed(pki.ClusterCA).Cert), b.sharedItem(h, pki.CANamed(pki.EtcdCA).Cert), b.sharedItem(h, pki.CANamed(pki.FrontProxyCA).Cert),
 		b.sharedItem(h, pki.ServiceAccountKey()), b.sharedItem(h, pki.ServiceAccountPub()), b.sharedItem(h, pki.EncryptionFile()),
 	})
 	// The membership file records immutable settings, such as the pod and service CIDRs. Write it before the API
@@ -127,8 +116,8 @@ func (b *builder) controllerManager(h inventory.Host) error {
 	}
 	inputs := slices.Concat(b.files(h, files), b.releases(h, artifact.MasterReleases(b.Cluster), "kube-controller-manager"),
 		b.certificates(h, pki.MasterCertificates(b.trustCluster(), pki.Host{Name: h.Name, Address: h.Address}), nil, "controller-manager"),
-		[]plan.Item{config, b.sharedItem(h, caFile(pki.ClusterCA)), b.sharedItem(h, pki.ServiceAccountKey())},
-		b.rotatedInputs(h, pki.CAs()[0].Key, caFile(pki.FrontProxyCA)))
+		[]plan.Item{config, b.sharedItem(h, pki.CANamed(pki.ClusterCA).Cert), b.sharedItem(h, pki.ServiceAccountKey())},
+		b.rotatedInputs(h, pki.CAs()[0].Key, pki.CANamed(pki.FrontProxyCA).Cert))
 	needs := []plan.ID{resource.UnitID(h.Name, manifests.APIServerUnit)}
 	if manager.SignerInKeyFile {
 		needs = append(needs, resource.FileID(h.Name, pki.CAs()[0].Key.Path))
@@ -150,7 +139,7 @@ func (b *builder) scheduler(h inventory.Host) error {
 	}
 	inputs := slices.Concat(b.files(h, files), b.releases(h, artifact.MasterReleases(b.Cluster), "kube-scheduler"),
 		b.certificates(h, pki.MasterCertificates(b.trustCluster(), pki.Host{Name: h.Name, Address: h.Address}), nil, "scheduler"),
-		[]plan.Item{config, b.sharedItem(h, caFile(pki.ClusterCA))})
+		[]plan.Item{config, b.sharedItem(h, pki.CANamed(pki.ClusterCA).Cert)})
 	b.add(resource.Unit{Host: h.Name, Name: manifests.SchedulerUnit, Inputs: inputs, Serial: "kube-scheduler",
 		Needs: []plan.ID{resource.UnitID(h.Name, manifests.APIServerUnit)}, Ports: []uint16{manifests.SchedulerPort}})
 	return nil

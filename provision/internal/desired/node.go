@@ -113,7 +113,7 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 		return err
 	}
 	files := []rendering{withDigests(unit), settings}
-	ca := b.sharedItem(h, caFile(pki.ClusterCA))
+	ca := b.sharedItem(h, pki.CANamed(pki.ClusterCA).Cert)
 	if b.Cluster.API.Endpoint != "" && h.Role == inventory.RoleNode {
 		b.clusterCA(h) // without an API endpoint, balancer has already added the CA certificate
 	}
@@ -186,7 +186,7 @@ func (b *builder) kubeProxy(h inventory.Host, needs []plan.ID) error {
 		}
 	}
 	inputs := slices.Concat(b.files(h, files), b.releases(h, b.nodeReleases, "kube-proxy"), []plan.Item{b.file(h, config, allowed...)},
-		b.rotatedInputs(h, caFile(pki.ClusterCA)))
+		b.rotatedInputs(h, pki.CANamed(pki.ClusterCA).Cert))
 	for _, step := range b.reissue(h) {
 		inputs = append(inputs, step.Item())
 	}

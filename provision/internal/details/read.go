@@ -2,9 +2,7 @@ package details
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/base64"
-	"fmt"
 	"strconv"
 	"sync"
 	"time"
@@ -66,7 +64,7 @@ func readCurrent(ctx context.Context, edits []edit, reader func(string) host.Rea
 			mu.Lock()
 			defer mu.Unlock()
 			for _, content := range files {
-				contents[fmt.Sprintf("sha256:%x", sha256.Sum256(content))] = string(content)
+				contents[host.Digest(content)] = string(content)
 			}
 			return err
 		})

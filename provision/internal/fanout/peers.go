@@ -145,14 +145,10 @@ func (p *Peers) source(h host.Writer, sha256 string, g Grant) Source {
 	}
 	w.Copies, w.Begin = p.copies(), connectionScript
 	at := p.at(h.Name())
-	var s strings.Builder
-	for _, v := range [][2]string{
+	w.Serve = host.Variables([][2]string{
 		{"prefix", UnitPrefix}, {"unit", p.unit()}, {"nonce", p.nonce}, {"copies", w.Copies}, {"at", at.String()}, {"socket", listener.ProcAddress(at)},
 		{"seconds", fmt.Sprint(maxLifetime.Seconds())}, {"alone", fmt.Sprint(maxLifetimeAlone.Seconds())},
-	} {
-		fmt.Fprintf(&s, "%s=%s\n", v[0], host.Quote(v[1]))
-	}
-	w.Serve = s.String() + listener.SocketsScript() + serveScript
+	}...) + listener.SocketsScript() + serveScript
 	return w
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/ssh"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/report"
 )
 
@@ -89,7 +90,7 @@ func (f *Fleet) ConnectAll(
 	}
 	connect := func(h inventory.Host) error {
 		if len(hosts) > maxBurst {
-			pause(ctx, rand.N(spread))
+			_ = wait.Sleep(ctx, rand.N(spread))
 		}
 		ctx, v := timeouts.begin(ctx, h.Name)
 		defer v.end()
@@ -154,7 +155,7 @@ func (f *Fleet) BeforeRetry(ctx context.Context, names ...string) {
 			f.disconnect(name)
 		}
 	}
-	pause(ctx, retryDelay)
+	_ = wait.Sleep(ctx, retryDelay)
 }
 
 // disconnect ends the connection to a host, if there is one.
@@ -165,15 +166,5 @@ func (f *Fleet) disconnect(name string) {
 	f.mu.Unlock()
 	if c != nil {
 		c.Close()
-	}
-}
-
-// pause sleeps for d or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 const (
@@ -65,7 +67,7 @@ func New(config Config) (*Client, error) {
 		config.Now = time.Now
 	}
 	config.RetryPause = cmp.Or(config.RetryPause, 200*time.Millisecond)
-	return &Client{config: config, host: address.Host, session: session{turn: make(chan struct{}, 1)}, http: &http.Client{
+	return &Client{config: config, host: address.Host, session: session{turn: wait.NewMutex()}, http: &http.Client{
 		Timeout: requestTimeout,
 		// A redirect would carry the token or the password elsewhere.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -111,10 +113,8 @@ func (c *Client) read(ctx context.Context, path string, into any) error {
 		if !errors.Is(err, ErrUnavailable) || attempt == readAttempts {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, c.config.RetryPause) != nil {
 			return err
-		case <-time.After(c.config.RetryPause):
 		}
 	}
 }

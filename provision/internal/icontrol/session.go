@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net/http"
 	"time"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // After a refused login the next is tried this much later, twice as late each time: a device locks
@@ -17,20 +19,11 @@ const (
 
 // session is the one token of a client. A device gives a user 100 at most.
 type session struct {
-	turn    chan struct{} // a lock on the other fields that a context can stop waiting for
+	turn    wait.Mutex // guards the other fields
 	token   string
 	until   time.Time // of the token, or of the refusal
 	refusal error
 	pause   time.Duration
-}
-
-func (s *session) lock(ctx context.Context) error {
-	select {
-	case s.turn <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // authorized sends a request with the token, and once more with a new one if the device has lost it.
@@ -49,9 +42,9 @@ func (c *Client) authorized(ctx context.Context, method, path string, body, into
 	if failure, ok := errors.AsType[*Error](err); ok && failure.Kind == ErrLogin {
 		// The password is right. A device that rejects its own new tokens gets no login for each request.
 		failure.Kind = ErrUnavailable
-		if c.session.lock(ctx) == nil {
+		if c.session.turn.Lock(ctx) == nil {
 			c.session.refusal, c.session.until = err, c.config.Now().Add(time.Second)
-			<-c.session.turn
+			c.session.turn.Unlock()
 		}
 	}
 	return err
@@ -60,10 +53,10 @@ func (c *Client) authorized(ctx context.Context, method, path string, body, into
 // token returns a token other than the rejected one, and logs in if it must.
 func (c *Client) token(ctx context.Context, rejected string) (string, error) {
 	s := &c.session
-	if err := s.lock(ctx); err != nil {
+	if err := s.turn.Lock(ctx); err != nil {
 		return "", err
 	}
-	defer func() { <-s.turn }()
+	defer s.turn.Unlock()
 	now := c.config.Now()
 	if now.Before(s.until) && (s.refusal != nil || s.token != rejected) {
 		return s.token, s.refusal
@@ -106,10 +99,10 @@ func (c *Client) token(ctx context.Context, rejected string) (string, error) {
 func (c *Client) Close(ctx context.Context) {
 	defer c.http.CloseIdleConnections()
 	s := &c.session
-	if s.lock(ctx) != nil {
+	if s.turn.Lock(ctx) != nil {
 		return
 	}
-	defer func() { <-s.turn }()
+	defer s.turn.Unlock()
 	if s.token != "" {
 		ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 		defer cancel()

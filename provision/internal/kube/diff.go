@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // This file describes, field by field, how an object in the cluster differs from the one that drover wants.
@@ -217,14 +219,7 @@ func describeValue(v any) string {
 }
 
 // truncate shortens a value so that it fits on a line.
-func truncate(s string) string { return truncateTo(s, 80) }
-
-func truncateTo(s string, most int) string {
-	if r := []rune(s); len(r) > most {
-		return string(r[:most-1]) + "…"
-	}
-	return s
-}
+func truncate(s string) string { return listing.Cut(s, 79) }
 
 // join appends a key to a path. Keys with dots or slashes, such as labels, are put into brackets.
 func join(path, key string) string {

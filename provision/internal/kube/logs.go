@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // LogsFailure is why an API server gets no logs from a kubelet. The zero value means that no failure was shown.
@@ -71,10 +73,8 @@ func lastingFailure(ctx context.Context, pause time.Duration, try func(context.C
 		if failure == first && last != before {
 			return failure
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pause) != nil {
 			return ""
-		case <-time.After(pause):
 		}
 		var err error
 		if last, err = heartbeat(ctx); err != nil || !last.Exists || last.Silent {

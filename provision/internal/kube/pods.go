@@ -10,6 +10,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // PodsReady returns nil if all pods of the namespaces that have not succeeded are Ready. A
@@ -170,7 +172,7 @@ func containerTrouble(s corev1.ContainerStatus) string {
 	case s.State.Waiting != nil && s.LastTerminationState.Terminated != nil:
 		return s.State.Waiting.Reason + ", last " + ended(s.LastTerminationState.Terminated)
 	case s.State.Waiting != nil && s.State.Waiting.Message != "":
-		return s.State.Waiting.Reason + ": " + truncateTo(strings.TrimSpace(s.State.Waiting.Message), maxLine)
+		return s.State.Waiting.Reason + ": " + listing.Cut(strings.TrimSpace(s.State.Waiting.Message), maxLine)
 	case s.State.Waiting != nil:
 		return cmp.Or(s.State.Waiting.Reason, "has not started")
 	case s.State.Terminated != nil && s.State.Terminated.ExitCode != 0:

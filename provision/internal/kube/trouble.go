@@ -9,6 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // This file finds unready pods and collects their events and logs, for error messages.
@@ -104,7 +106,7 @@ func (c *Client) Evidence(ctx context.Context, namespace, name string) ([]string
 		return out, err
 	}
 	for _, e := range events[max(0, len(events)-maxEvents):] {
-		out = append(out, fmt.Sprintf("%s %s: %s", e.Type, e.Reason, truncateTo(strings.TrimSpace(e.Message), maxLine)))
+		out = append(out, fmt.Sprintf("%s %s: %s", e.Type, e.Reason, listing.Cut(strings.TrimSpace(e.Message), maxLine)))
 	}
 	return append(out, c.containerLog(ctx, pod)...), nil
 }
@@ -144,7 +146,7 @@ func (c *Client) containerLog(ctx context.Context, pod *corev1.Pod) []string {
 	}
 	out := []string{"the end of the log of container " + s.Name + ":"}
 	for line := range strings.Lines(cmp.Or(strings.TrimSpace(string(raw)), "(empty)")) {
-		out = append(out, "  "+truncateTo(strings.TrimRight(line, "\n"), maxLine))
+		out = append(out, "  "+listing.Cut(strings.TrimRight(line, "\n"), maxLine))
 	}
 	return out
 }

@@ -95,7 +95,7 @@ func (s *probes) of(ctx context.Context, c *Client, p *corev1.Pod) string {
 	for _, e := range events {
 		if text, failed := strings.CutPrefix(e.Message, "Readiness probe failed: "); failed {
 			lines := strings.Split(strings.TrimSpace(text), "\n") // the last line has the result
-			last.text = truncateTo(lines[len(lines)-1], maxLine)
+			last.text = listing.Cut(lines[len(lines)-1], maxLine)
 		}
 	}
 	if s.said == nil {

@@ -162,15 +162,3 @@ func (f Fleet) holdsLock(ctx context.Context, rival *BusyError) bool {
 	s := f.Show(ctx)
 	return s.Held && s.Entry.Run == rival.Run
 }
-
-// pause sleeps for d or until ctx ends.
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 //go:embed lock.sh
@@ -82,7 +83,7 @@ func (f Fleet) withDefaults() Fleet {
 		f.Dir = Dir
 	}
 	if f.clock.now == nil {
-		f.clock = clock{time.Now, pause}
+		f.clock = clock{time.Now, wait.Sleep}
 	}
 	if f.parallelism == 0 {
 		f.parallelism = -1

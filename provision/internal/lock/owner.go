@@ -7,6 +7,8 @@ import (
 	"os/user"
 	"strings"
 	"syscall"
+
+	"github.com/droverctl/drover/provision/internal/process"
 )
 
 // NewClaim returns the record that identifies this process, its user and its machine as the lock's owner. run is
@@ -25,36 +27,12 @@ func NewClaim(run, reason string) Claim {
 // processID returns a globally unique ID of a process: boot ID, PID namespace, PID and start time. It returns "" if /proc does not
 // provide them.
 func processID(proc string, pid int) string {
-	boot, err := os.ReadFile(proc + "/sys/kernel/random/boot_id")
-	if err != nil {
+	space, err := process.OwnSpace(proc)
+	_, started, ok := process.Running(proc, pid)
+	if err != nil || !ok {
 		return ""
 	}
-	space, err := os.Readlink(proc + "/self/ns/pid")
-	if err != nil {
-		return ""
-	}
-	started := startedAt(proc, pid)
-	if started == "" {
-		return ""
-	}
-	return fmt.Sprintf("%s/%s/%d/%s", strings.TrimSpace(string(boot)), space, pid, started)
-}
-
-// startedAt returns a process's start time in ticks since boot, or "" if the process does not exist, is a zombie or is hidden.
-func startedAt(proc string, pid int) string {
-	stat, err := os.ReadFile(fmt.Sprintf("%s/%d/stat", proc, pid))
-	if err != nil {
-		return ""
-	}
-	end := strings.LastIndex(string(stat), ") ") // the command name may itself contain ") "
-	if end < 0 {
-		return ""
-	}
-	fields := strings.Fields(string(stat)[end+2:])
-	if len(fields) < 20 || fields[0] == "Z" || fields[0] == "X" {
-		return ""
-	}
-	return fields[19]
+	return fmt.Sprintf("%s/%s/%d/%s", space.Boot, space.Namespace, pid, started)
 }
 
 // Dead reports whether the process that made the claim (a lock file on a master) ran on this machine and has exited.
@@ -70,6 +48,6 @@ func (c Claim) Dead() bool {
 	if err := syscall.Kill(c.PID, 0); errors.Is(err, syscall.ESRCH) {
 		return true
 	}
-	started := startedAt(proc, c.PID)
-	return started != "" && started != its[3] // another process has reused the PID
+	_, started, ok := process.Running(proc, c.PID)
+	return ok && started != its[3] // another process has reused the PID
 }

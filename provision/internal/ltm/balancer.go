@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/icontrol"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Balancer keeps one partition in step. All its methods are safe for concurrent use.
@@ -22,8 +23,8 @@ type Balancer struct {
 	units   []*icontrol.Client
 	owner   owner
 	options Options
-	loading turn
-	saving  turn
+	loading wait.Mutex
+	saving  wait.Mutex
 
 	mu       sync.Mutex
 	unit     *icontrol.Client // the active one, which all below was read from; nil before the first Load
@@ -36,7 +37,7 @@ type Balancer struct {
 
 // entry is what is known of one Service. The balancer's mutex guards it.
 type entry struct {
-	turn    turn
+	turn    wait.Mutex
 	users   int // calls that hold the turn or wait for it
 	have    objects
 	doubted map[ref]bool // to be read before anything is decided: a write has failed
@@ -46,20 +47,6 @@ type entry struct {
 	meter   meter
 	inStep  [32]byte // digest of the Service that the last Sync has left nothing to write for
 }
-
-// turn is a mutex that a context can stop waiting for.
-type turn chan struct{}
-
-func (t turn) take(ctx context.Context) error {
-	select {
-	case t <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (t turn) release() { <-t }
 
 // New returns a balancer without contacting a device. units is one BIG-IP, or all of one sync group.
 // The partition must exist and have the default route domain 0. clusterID must never change.
@@ -72,7 +59,7 @@ func New(units []*icontrol.Client, partition, clusterID string, options Options)
 	}
 	return &Balancer{
 		units: units, owner: newOwner(partition, clusterID), options: options,
-		loading: make(turn, 1), saving: make(turn, 1), services: map[Key]*entry{},
+		loading: wait.NewMutex(), saving: wait.NewMutex(), services: map[Key]*entry{},
 	}
 }
 
@@ -142,7 +129,7 @@ func (b *Balancer) current() *icontrol.Client {
 // entry needs the mutex.
 func (b *Balancer) entry(key Key) *entry {
 	if b.services[key] == nil {
-		b.services[key] = &entry{turn: make(turn, 1)}
+		b.services[key] = &entry{turn: wait.NewMutex()}
 	}
 	return b.services[key]
 }

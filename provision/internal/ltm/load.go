@@ -31,19 +31,19 @@ type reading struct {
 // Load writes nothing, with one exception: after a failover, what this balancer has written to the
 // former active unit is first synced from there.
 func (b *Balancer) Load(ctx context.Context) error {
-	if err := b.loading.take(ctx); err != nil {
+	if err := b.loading.Lock(ctx); err != nil {
 		return err
 	}
-	defer b.loading.release()
+	defer b.loading.Unlock()
 	return b.load(ctx)
 }
 
 // follow loads, unless another call has meanwhile loaded from a unit other than former.
 func (b *Balancer) follow(ctx context.Context, former *icontrol.Client) error {
-	if err := b.loading.take(ctx); err != nil {
+	if err := b.loading.Lock(ctx); err != nil {
 		return err
 	}
-	defer b.loading.release()
+	defer b.loading.Unlock()
 	if b.current() != former {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/icontrol"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 const (
@@ -45,10 +46,10 @@ type backlog struct {
 func (b *Balancer) Save(ctx context.Context) error { return b.save(ctx, savePause) }
 
 func (b *Balancer) save(ctx context.Context, pause time.Duration) error {
-	if err := b.saving.take(ctx); err != nil {
+	if err := b.saving.Lock(ctx); err != nil {
 		return err
 	}
-	defer b.saving.release()
+	defer b.saving.Unlock()
 	unit := b.current()
 	if unit == nil {
 		return nil
@@ -139,10 +140,8 @@ func (b *Balancer) handOver(ctx context.Context, former *icontrol.Client) {
 		if synced, err := syncGroup(ctx, former); synced || err != nil {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pause) != nil {
 			return
-		case <-time.After(pause):
 		}
 	}
 }

@@ -78,10 +78,10 @@ func (b *Balancer) converge(ctx context.Context, want wanted) (Result, error) {
 		defer b.mu.Unlock()
 		e.users--
 	}()
-	if err := e.turn.take(ctx); err != nil {
+	if err := e.turn.Lock(ctx); err != nil {
 		return Result{}, err
 	}
-	defer e.turn.release()
+	defer e.turn.Unlock()
 
 	first := b.begin(e, want)
 	result, err := first.finish(ctx)

@@ -54,6 +54,12 @@ func CAs() []CA {
 	}
 }
 
+// CANamed returns the CA with this name, which must be one of the constants.
+func CANamed(n CAName) CA {
+	all := CAs()
+	return all[slices.IndexFunc(all, func(ca CA) bool { return ca.Name == n })]
+}
+
 // ServiceAccountKey returns the private key that signs service account tokens. It is the same on
 // all masters.
 func ServiceAccountKey() File { return keyFile("sa") }

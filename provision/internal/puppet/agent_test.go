@@ -19,6 +19,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/internal/process"
 )
 
 // machine runs the scripts on this machine, with a simulated or real Puppet and a simulated systemd
@@ -327,7 +328,7 @@ func TestARunningAgentIsWaitedFor(t *testing.T) {
 func TestTheCallerIsLeftAlone(t *testing.T) {
 	m := newMachine(t, t.TempDir(), played)
 	agent := m.works(t)
-	parent, started, ok := stat("/proc", agent.Process.Pid)
+	parent, started, ok := process.Running("/proc", agent.Process.Pid)
 	if !ok || parent != os.Getpid() {
 		t.Fatalf("the parent of %d reads as %d", agent.Process.Pid, parent)
 	}

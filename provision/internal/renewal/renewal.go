@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/google/renameio/v2"
@@ -101,7 +100,7 @@ func (m Master) mayRenew(ctx context.Context, left time.Duration) (bool, error) 
 
 // due returns the certificate in the place of c if it is to be renewed, or else nil. It reads no key.
 func (m Master) due(c pki.Certificate) (*x509.Certificate, error) {
-	caText, err := os.ReadFile(m.path(authorityOf(c).Cert))
+	caText, err := os.ReadFile(m.path(pki.CANamed(c.CA).Cert))
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +182,7 @@ func (m Master) key(c pki.Certificate) (pki.Key, error) {
 
 // authority reads the CA that signs c, with its key.
 func (m Master) authority(c pki.Certificate) (pki.Authority, error) {
-	ca := authorityOf(c)
+	ca := pki.CANamed(c.CA)
 	cert, err := os.ReadFile(m.path(ca.Cert))
 	if err != nil {
 		return pki.Authority{}, err
@@ -193,11 +192,6 @@ func (m Master) authority(c pki.Certificate) (pki.Authority, error) {
 		return pki.Authority{}, err
 	}
 	return pki.ParseAuthority(cert, key)
-}
-
-func authorityOf(c pki.Certificate) pki.CA {
-	all := pki.CAs()
-	return all[slices.IndexFunc(all, func(ca pki.CA) bool { return ca.Name == c.CA })]
 }
 
 func (m Master) path(f pki.File) string { return m.Root + f.Path }

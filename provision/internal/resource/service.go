@@ -45,13 +45,14 @@ func (s service) checkUptime(ctx context.Context, h host.Reader, least time.Dura
 // makes the caller stop waiting for the unit.
 func (s service) uptime(ctx context.Context, h host.Reader) (time.Duration, error) {
 	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-c", `: drover-lasts
-systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; cat /proc/uptime`, "drover-lasts", s.name}})
+systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; read -r up _ </proc/uptime; echo "uptime=$up"`, "drover-lasts", s.name}})
 	if err != nil {
 		return 0, err
 	}
 	var restarts, started int64
 	var uptime float64
-	if _, err := fmt.Sscanf(strings.Join(strings.Fields(string(res.Stdout)), " "), "NRestarts=%d ExecMainStartTimestampMonotonic=%d %g", &restarts, &started, &uptime); err != nil {
+	kv := host.Pairs(string(res.Stdout)) // systemd prints properties in an order of its own
+	if _, err := fmt.Sscan(kv["NRestarts"]+" "+kv["ExecMainStartTimestampMonotonic"]+" "+kv["uptime"], &restarts, &started, &uptime); err != nil {
 		return 0, fmt.Errorf("cannot determine since when %s has been running: %w: %s", s.name, err, res.Stdout)
 	}
 	if restarts >= maxRestarts {

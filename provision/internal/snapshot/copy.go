@@ -5,10 +5,12 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"hash"
 	"io"
-	"os"
 	"path/filepath"
 	"strconv"
+
+	"github.com/google/renameio/v2"
 
 	"github.com/droverctl/drover/provision/host"
 )
@@ -18,34 +20,45 @@ const chunkSize = 8 << 20
 
 // Copy downloads the etcd snapshot t from a master to the local file "to", with mode 0600. An existing file is
 // replaced only after the size and digest of the download have been verified.
-func Copy(ctx context.Context, master host.Reader, t Taken, to string) (err error) {
-	out, err := os.CreateTemp(filepath.Dir(to), ".drover-snapshot-*") // 0600
+func Copy(ctx context.Context, master host.Reader, t Taken, to string) error {
+	out, err := renameio.NewPendingFile(to, renameio.WithTempDir(filepath.Dir(to)), renameio.WithStaticPermissions(0o600))
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			out.Close()
-			os.Remove(out.Name())
-		}
-	}()
-	sum := sha256.New()
-	if _, err := io.Copy(io.MultiWriter(sum, out), NewReader(ctx, master, t)); err != nil {
-		return err
+	defer out.Cleanup()
+	if _, err := io.Copy(out, Verified(ctx, NewReader(ctx, master, t), t)); err != nil {
+		return fmt.Errorf("copying %s:%s: %w", t.Host, t.Path, err)
 	}
-	if got := hex.EncodeToString(sum.Sum(nil)); got != t.SHA256 {
-		return fmt.Errorf("%s: the copy of %s has the digest %s, not %s", t.Host, t.Path, got, t.SHA256)
-	}
-	if err := out.Sync(); err != nil {
-		return err
-	}
-	if err := out.Close(); err != nil {
-		return err
-	}
-	return os.Rename(out.Name(), to)
+	return out.CloseAtomicallyReplace()
 }
 
-// NewReader returns a reader of the snapshot t on a master. It checks the size, and leaves the digest to the caller.
+// Verified returns a reader of a snapshot that ends with io.EOF only if the bytes were those that want describes.
+func Verified(ctx context.Context, r io.Reader, want Taken) io.Reader {
+	return &verifier{cause: func() error { return context.Cause(ctx) }, from: r, want: want.SHA256, sum: sha256.New()}
+}
+
+type verifier struct {
+	cause func() error // of stopping early
+	from  io.Reader
+	want  string
+	sum   hash.Hash
+}
+
+func (v *verifier) Read(p []byte) (int, error) {
+	if err := v.cause(); err != nil {
+		return 0, err
+	}
+	n, err := v.from.Read(p)
+	v.sum.Write(p[:n])
+	if err == io.EOF {
+		if got := hex.EncodeToString(v.sum.Sum(nil)); got != v.want {
+			err = fmt.Errorf("the snapshot has the digest %s, and had %s when it was taken", got, v.want)
+		}
+	}
+	return n, err
+}
+
+// NewReader returns a reader of the snapshot t on a master. It checks the size, and leaves the digest to Verified.
 func NewReader(ctx context.Context, master host.Reader, t Taken) io.Reader {
 	var at int64
 	return &chunks{next: func() ([]byte, error) {

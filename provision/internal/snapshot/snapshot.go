@@ -90,10 +90,10 @@ func Take(ctx context.Context, master host.Writer, now time.Time) (Taken, error)
 
 // TakeOnAny tries the masters in order and returns the first snapshot that is taken. If none is, the error has each
 // master's reason.
-func TakeOnAny(ctx context.Context, masters []host.Writer, now time.Time) (Taken, error) {
+func TakeOnAny(ctx context.Context, masters []host.Writer, now func() time.Time) (Taken, error) {
 	errs := []error{errors.New("no master could take a snapshot of etcd (`drover status` shows etcd, `drover facts` the free room on disks)")}
 	for _, master := range masters {
-		t, err := Take(ctx, master, now)
+		t, err := Take(ctx, master, now())
 		if err == nil {
 			return t, nil
 		}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // This file establishes the SSH connection to one hop: a target host or a jump host. It retries a busy sshd, and
@@ -51,9 +52,7 @@ func connect(ctx context.Context, h *hop, o Options, by transport) (*link, error
 		var busy *busyError
 		if errors.As(err, &busy) && time.Now().Add(pause).Before(limit) {
 			h.notify(Preparing) // the backoff does not count against the host
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
+			if wait.Sleep(ctx, pause) != nil {
 				return nil, err
 			}
 			pause = min(2*pause, maxBackoff)

@@ -23,8 +23,7 @@ func (b *Bundle) Rotations() Rotations {
 
 // Trusted returns the certificates by which to verify what a CA has signed, in PEM format: two during a rotation.
 func (b *Bundle) Trusted(name pki.CAName) []byte {
-	all := pki.CAs()
-	return b.shared[all[slices.IndexFunc(all, func(ca pki.CA) bool { return ca.Name == name })].Cert.Path]
+	return b.shared[pki.CANamed(name).Cert.Path]
 }
 
 // OperatorAuthority returns the CA that signs kubeconfigs. In a rotation that is the new one as soon as all API servers

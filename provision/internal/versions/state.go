@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -86,10 +87,8 @@ func (part component) on(m facts.Snapshot) string {
 		return m.Files[link(part.programs[0])].Link
 	}
 	for _, path := range []string{Path, membership.Path} { // the membership file has the versions of the bootstrap
-		for line := range strings.Lines(m.Texts[path]) {
-			if name, version, _ := strings.Cut(strings.TrimSpace(line), "="); name == part.name {
-				return version
-			}
+		if version, ok := host.Pairs(m.Texts[path])[part.name]; ok {
+			return version
 		}
 	}
 	return ""

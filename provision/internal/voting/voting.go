@@ -33,7 +33,7 @@ func SnapshotID(master string) plan.ID {
 // removed. needs are the steps that must be done first.
 func Snapshot(before string, now func() time.Time, but func(etcd.Member) bool, needs ...plan.ID) resource.Step {
 	return resource.Once(SnapshotID(before), nil, plan.State{"snapshot": "verified"}, needs, func(ctx context.Context, w resource.Env) error {
-		t, err := take(ctx, w.Cluster, w.Host, now(), but)
+		t, err := take(ctx, w.Cluster, w.Host, now, but)
 		if err == nil {
 			w.AddNote("a snapshot of etcd was saved on " + t.String())
 		}
@@ -42,7 +42,7 @@ func Snapshot(before string, now func() time.Time, but func(etcd.Member) bool, n
 }
 
 // take takes a snapshot of etcd on one of the masters. Masters without a connection are skipped.
-func take(ctx context.Context, access *cluster.Client, reached func(string) (host.Writer, error), now time.Time, but func(etcd.Member) bool) (snapshot.Taken, error) {
+func take(ctx context.Context, access *cluster.Client, reached func(string) (host.Writer, error), now func() time.Time, but func(etcd.Member) bool) (snapshot.Taken, error) {
 	masters, err := voters(ctx, access, but)
 	if err != nil {
 		return snapshot.Taken{}, err

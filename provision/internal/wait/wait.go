@@ -107,7 +107,7 @@ func For(ctx context.Context, c Condition, progress func(string)) error {
 			}
 			last = err
 		}
-		if !sleep(limited, jitter(pause)) {
+		if Sleep(limited, jitter(pause)) != nil {
 			return ended(ctx, c, time.Since(start), last)
 		}
 	}
@@ -136,15 +136,13 @@ func jitter(d time.Duration) time.Duration {
 	return d - spread + rand.N(2*spread)
 }
 
-// sleep reports whether the full duration has passed.
-func sleep(ctx context.Context, d time.Duration) bool {
+// Sleep waits for d. It returns the cause if ctx has ended, even if d has passed too.
+func Sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
 	case <-ctx.Done():
-		return false
 	case <-t.C:
-		// Both channels may be ready. After the limit there is no further check.
-		return ctx.Err() == nil
 	}
+	return context.Cause(ctx)
 }
