@@ -36,7 +36,8 @@ const maxRestarts = 3
 func (s service) checkUptime(ctx context.Context, h host.Reader, least time.Duration) error {
 	age, err := s.uptime(ctx, h)
 	if err == nil && age < least {
-		err = fmt.Errorf("%s has been running for only %s", s.name, age.Round(100*time.Millisecond))
+		// The text stays the same: a wait reports each new one.
+		err = fmt.Errorf("%s has not yet been running for %s", s.name, least)
 	}
 	return err
 }
