@@ -41,11 +41,11 @@ func keepOwner(f *os.File, path string) error {
 		return err
 	}
 	was := info.Sys().(*syscall.Stat_t)
-	err = f.Chown(int(was.Uid), int(was.Gid))
-	if errors.Is(err, fs.ErrPermission) && int(was.Uid) == os.Geteuid() { // the owner is not in the file's group
-		return nil
+	// The user's own file is written even if it cannot have its group: the user may not be a member.
+	if err := f.Chown(int(was.Uid), int(was.Gid)); err != nil && int(was.Uid) != os.Geteuid() {
+		return err
 	}
-	return err
+	return nil
 }
 
 // maxLinks is Linux's limit of symbolic links in a path.

@@ -21,7 +21,7 @@ const chunkSize = 8 << 20
 // Copy downloads the etcd snapshot t from a master to the local file "to", with mode 0600. An existing file is
 // replaced only after the size and digest of the download have been verified.
 func Copy(ctx context.Context, master host.Reader, t Taken, to string) error {
-	out, err := renameio.NewPendingFile(to, renameio.WithTempDir(filepath.Dir(to)), renameio.WithStaticPermissions(0o600))
+	out, err := renameio.NewPendingFile(to, renameio.WithTempDir(filepath.Dir(to)), renameio.WithPermissions(0o600))
 	if err != nil {
 		return err
 	}
