@@ -14,6 +14,7 @@ chroot "$root" systemctl disable --quiet haproxy.service
 
 # What the mirror's apt repository will serve, with all it depends on.
 mkdir -p "$root/lab-apt"
+# shellcheck disable=SC2046 # a package a word
 chroot "$root" sh -eu -c '
   cd /lab-apt
   packages=$(apt-cache depends --recurse --no-recommends --no-suggests --no-conflicts \

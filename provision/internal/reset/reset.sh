@@ -140,6 +140,7 @@ stop() {
   if [ -n "$mine" ]; then
     systemctl disable --quiet $mine 2>/dev/null
     # etcd last: without it the API server takes over a minute to end.
+    # shellcheck disable=SC2046
     systemctl stop $(for u in $mine; do [ "$u" = etcd.service ] || echo "$u"; done) 2>/dev/null
     if has etcd.service; then systemctl stop etcd.service 2>/dev/null; fi
     for u in $mine; do # of a systemd that does not answer nothing is known
@@ -148,6 +149,7 @@ stop() {
   fi
   tries=0
   while p=$(processes) && [ -n "$p" ]; do
+    # shellcheck disable=SC2086,SC2116 # echo joins the lines
     if [ $((tries += 1)) -gt 100 ]; then fail "processes of containers that do not end: $(echo $p)"; break; fi
     # shellcheck disable=SC2086
     kill -9 $p 2>/dev/null
@@ -162,9 +164,9 @@ stop() {
 
 unnetwork() {
   network | while read -r kind what; do
+    # shellcheck disable=SC2086
     case $kind in
     link) ip link delete "$what" ;;
-    # shellcheck disable=SC2086
     table) nft delete table $what ;;
     chains) ${what%% *}-save | chains | ${what%% *}-restore --noflush ;;
     esac
@@ -179,6 +181,7 @@ erase() {
   if ! in=$(below "$1"); then
     fail "nothing in $1 is deleted, because what is mounted there cannot be told"
   elif [ -n "$in" ]; then
+    # shellcheck disable=SC2086,SC2116
     fail "nothing in $1 is deleted, because something is still mounted there: $(echo $in)"
   elif placed "$1"; then
     find "$1/" -xdev -mindepth 1 -delete
@@ -195,6 +198,7 @@ wipe() {
   if has kubelet.service || has kube-proxy.service; then unnetwork; fi
   data | while read -r p; do erase "$p"; done
   left=$(data; mounts; network; processes)
+  # shellcheck disable=SC2086,SC2116
   if [ -n "$left" ]; then fail "could not be removed: $(echo $left)"; return 1; fi
 
   # Nothing that needs the evidence is left.

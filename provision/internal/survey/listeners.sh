@@ -5,6 +5,7 @@ listeners() {
 '
   for f in /proc/net/tcp /proc/net/tcp6; do
     [ -r "$f" ] || continue
+    # shellcheck disable=SC2046
     set -- $(listening "$f")
     while [ $# -gt 0 ]; do
       echo "socket $1 $2"
