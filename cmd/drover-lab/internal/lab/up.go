@@ -73,6 +73,10 @@ func (l Labs) Up(ctx context.Context, o UpOptions) error {
 	if err != nil {
 		return err
 	}
+	// Only now, so that compiling the components has not slowed down the user's other work.
+	if err := h.tree.SetCPUWeight(machine.LabsGroup, machine.LabsWeight); err != nil {
+		return err
+	}
 	if err := build(ctx, h, made); err != nil {
 		return err
 	}

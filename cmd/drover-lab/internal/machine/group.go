@@ -4,6 +4,10 @@ package machine
 // cgroup below this one, so that it can be found and killed.
 const LabsGroup = "/drover-lab"
 
+// LabsWeight is the labs' share of busy processors, counted in ordinary processes. The kernel's default for a group
+// is 1: beside a compile, all machines together would get as much as one thread of the compiler, and etcd times out.
+const LabsWeight = 10
+
 // LabGroup is the control group of everything a lab runs.
 func LabGroup(lab string) string { return LabsGroup + "/" + lab }
 
