@@ -1,87 +1,91 @@
 # drover's make targets. README.md names the two that matter first: test, demo.
 
-GO      ?= go
+export GO ?= go
 # sudo drops what users add to their PATH; this is where go's own installer puts it.
 export PATH := $(PATH):/usr/local/go/bin
-LAB     := bin/drover-lab
-TESTSUM := $(GO) tool gotestsum
-# One seed a day, printed with every run; a failure is repeated with SEED=….
-SEED    ?= $(shell date +%Y%m%d)
-# The lab suites make real machines: they need root on Linux.
-CAN_LAB := $(shell [ "$$(uname -s)" = Linux ] && [ "$$(id -u)" = 0 ] && echo yes)
 
-.PHONY: help build test test-short unit-test race-test fleet-test lab-test soak bench lab demo demo-down lint golden fuzz cover clean tools release
+# Everything is compiled in one way, the lab's components too, so that no package is compiled twice.
+export CGO_ENABLED := 0
+export GOFLAGS     := $(sort $(shell PATH='$(PATH)' $(GO) env GOFLAGS) -trimpath -gcflags=all=-dwarf=false)
+
+# What a target tests is fixed: see inventory/tiertest. SEED=… repeats a run of the soak.
+export DROVER_SEED := $(or $(SEED),1)
+export RAPID_SEED  := $(DROVER_SEED)
+unexport DROVER_REAL DROVER_SOAK
+
+LAB      := bin/drover-lab
+SOURCES  := cmd examples inventory manifests provision
+BINARIES := DROVER='$(CURDIR)/bin/drover' DROVER_LAB='$(CURDIR)/$(LAB)'
+FORMAT   := pkgname
+# Tests wait for much of their time, so one more package runs than there are processors.
+AT_ONCE  := $(shell expr $$(nproc 2>/dev/null || echo 2) + 1)
+TEST      = $(GO) tool gotestsum --format $(FORMAT) --format-hide-empty-pkg --hide-summary skipped --jsonfile bin/test/$@.json -- -vet=off -count=1 -p $(AT_ONCE) -timeout 60m
+# The packages in which grep, with these arguments, finds something. The lab suites are left out.
+packages  = $$(grep -rlE --exclude-dir=labtest --exclude-dir=testdata $(1) $(SOURCES) | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
+
+.PHONY: help build release tools components test ci lint test-real test-lab test-race test-part due soak bench lab demo demo-down golden fuzz cover clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' Makefile | sed -E 's/^([a-z-]+):.*## (.*)/\1\t\2/' | expand -t 14
 
-# Compiled in one way, so that no package is compiled twice; the race detector's way is another.
 # With GOGC=400 the compiler collects less garbage, which saves a fifth of its time.
-PLAIN   := CGO_ENABLED=0 GOFLAGS='$(GOFLAGS) -trimpath'
-
 build: ## build the binaries into bin/
-	$(PLAIN) GOGC=400 $(GO) build -ldflags '-s -w' -o bin/ ./cmd/...
-	@[ -z "$$SUDO_UID" ] || chown -R "$$SUDO_UID:$$SUDO_GID" bin # so that it can be built without sudo
+	GOGC=400 $(GO) build -ldflags '-s -w' -o bin/ ./cmd/...
+	@[ -z "$$SUDO_UID" ] || [ "$$(id -u)" != 0 ] || chown -R "$$SUDO_UID:$$SUDO_GID" bin # so that it can be built without sudo
 
 release: ## write packages, archives, SBOMs and SHA256SUMS of this commit into bin/release
 	.ci/release bin/release
+	@.ci/soak due | sed 's/^/due in the soak: /'
 
-tools: # what the tests need of this machine, where it can be installed
+tools: ## install the Debian packages that make ci needs (root)
 	@.ci/tools
 
-lint: ## gofmt, go vet, staticcheck
-	@unformatted=$$(gofmt -l cmd examples inventory manifests provision); [ -z "$$unformatted" ] || { echo "gofmt would change:"; echo "$$unformatted"; exit 1; }
-	$(PLAIN) $(GO) vet ./...
-	$(PLAIN) $(GO) tool staticcheck ./...
-
-test-short: tools build lint ## unit tests and scripts of the real binaries, under a minute
-	$(GO) test -race -short ./...
-
-# Unit tests talk to real components where the lab has built them, so that comes
-# first. What was skipped, and why, is in the summary at the end.
-test: tools build lint ## everything: unit tests, scripts, and as root on Linux the lab suites
-ifeq ($(CAN_LAB),yes)
+components: tools build ## compile Kubernetes, etcd and the rest for the tests, once (root)
 	$(LAB) components build
-	@SEED=$(SEED) .ci/suites unit-test lab-test
-else
-	@.ci/suites unit-test
-	@echo "left out: the lab suites (real machines), which need root on Linux"
-endif
 
-# The lab first: drover is only worth trying on a lab that keeps its promises.
-SUITES  := ./cmd/drover-lab/labtest ./cmd/drover/labtest
-LAB_ENV  = $(PLAIN) DROVER_LAB=$(CURDIR)/$(LAB) DROVER=$(CURDIR)/bin/drover DROVER_SEED=$(SEED)
-RESULTS  = --jsonfile bin/test/$@.json
+test: build ## unit tests, scripts of the real binary, simulated fleets; needs only Go and a shell
+	@$(BINARIES) $(TEST) $(call packages,--include='*_test.go' '^func (Test|Example|Fuzz)')
 
-# Simulated fleets wait for most of their time, and drover is a process of its own there: the
-# race detector would only watch the simulation. So they run beside the rest, without it. So does
-# what only counts, in full; with the race detector it runs as well, on fewer sets, and without the
-# real scheduler. lint has run go vet.
-FLEETS := ./cmd/drover/fleetbench
-COUNTS := ./provision/internal/placement
+ci: ## test, lint, test-real and test-lab, with what they need (root)
+	@.ci/tiers test tools lint components test-real test-lab
 
-unit-test: build # all but the lab suites
-	@$(MAKE) --no-print-directory -j2 race-test fleet-test
+# The scripts that drover embeds have no #! line. Their variables come from a header and from each other.
+lint: ## gofmt, shellcheck, go vet, staticcheck
+	@unformatted=$$("$$($(GO) env GOROOT)/bin/gofmt" -l $(SOURCES)) && [ -z "$$unformatted" ] || { echo "gofmt would change:"; echo "$$unformatted"; exit 1; }
+	@command -v shellcheck >/dev/null || { echo "shellcheck is missing: 'sudo make tools' installs it on Debian"; exit 1; }
+	shellcheck $$(grep -rl '^#!' .ci) $$(find examples findings -name '*.sh')
+	shellcheck --shell=sh --exclude=SC2034,SC2154 $$(find cmd inventory manifests provision -name '*.sh')
+	GOGC=400 $(GO) vet ./...
+	GOGC=400 $(GO) tool staticcheck ./...
 
-race-test:
-	GOFLAGS='$(GOFLAGS) -trimpath' DROVER=$(CURDIR)/bin/drover $(TESTSUM) --format pkgname $(RESULTS) -- -race -vet=off -skip '^TestRealScheduler$$' -timeout 30m $$($(GO) list ./... | grep -v -e /labtest$$ -e $(FLEETS:.%=%)$$)
+REAL := --include='*_test.go' 'tiertest\.(IsReal|(Real|Root|Program|Component).[^b])'
+test-real: components ## the packages with tests against real programs: etcd, API server, sshd, BIRD, dnf, Puppet (root)
+	DROVER_REAL=1 $(BINARIES) $(TEST) $(call packages,$(REAL))
 
-fleet-test:
-	$(PLAIN) DROVER=$(CURDIR)/bin/drover $(TESTSUM) --format pkgname $(RESULTS) -- -vet=off -timeout 30m $(FLEETS) $(COUNTS)
+# One lab at a time. The lab's own suite comes first: drover is only worth trying on a lab that works.
+test-lab: AT_ONCE := 1
+test-lab: FORMAT := standard-verbose
+test-lab: components ## the lab tests of make ci, or those that match RUN=… (root)
+	run=$${RUN:-$$(.ci/soak pattern ci)} && DROVER_REAL=1 $(BINARIES) $(TEST) -run "$$run" ./cmd/drover-lab/labtest ./cmd/drover/labtest
 
-lab-test: build ## the lab suites alone; RUN=… picks tests, whatever their turn
-	@echo "seed $(SEED)"; mkdir -p bin/test
-	$(LAB_ENV) $(TESTSUM) --format standard-verbose $(RESULTS) -- -count=1 -p 1 -timeout 70m -run '$(RUN)' $(SUITES)
+GOROUTINES := --include='*.go' --exclude='*_test.go' '^[[:space:]]*go [a-z]|\.(Go|AfterFunc)\>|"sync(/atomic)?"'
+test-race: components ## the race detector: packages with goroutines or locks, and the whole binary on simulated fleets (root)
+	CGO_ENABLED=1 GOGC=400 $(GO) build -race -ldflags '-s -w' -o bin/race/ ./cmd/drover
+	GORACE='halt_on_error=1 atexit_sleep_ms=0' DROVER='$(CURDIR)/bin/race/drover' $(TEST) -run '^TestBaseline$$' ./cmd/drover/fleetbench
+	CGO_ENABLED=1 DROVER_REAL=1 $(BINARIES) $(TEST) -race -skip '^TestRealScheduler$$' $(call packages,$(GOROUTINES))
 
-soak: build ## full counts, in parts of at most an hour: PART=… runs one, else they are listed
-	@$(LAB_ENV) .ci/soak $(PART)
+test-part: components ## PART=… of the soak on the files as they are, without a record (root)
+	@.ci/tools soak
+	@$(BINARIES) .ci/soak test '$(PART)'
 
-bench: build ## figures: simulated fleets of a thousand hosts, capacity of five thousand, real sshds, Ansible's time beside drover's; how long labs and clusters take to come up, by phase, what they use, and kubeadm's time beside drover's
-	DROVER=$(CURDIR)/bin/drover $(GO) test -count=1 -run '^$$' -bench . -benchtime 1x -timeout 90m ./cmd/drover/fleetbench
-	$(GO) test -count=1 -run '^$$' -bench . -benchtime 3x -timeout 60m ./provision/internal/capacity
-	$(GO) test -count=1 -run '^$$' -bench . -benchtime 1x -timeout 60m ./provision/controller/loadbalancer
-	$(LAB_ENV) $(GO) test -count=1 -run '^$$' -bench . -benchtime 3x -timeout 60m ./cmd/drover-lab/labtest
-	$(LAB_ENV) $(GO) test -count=1 -run '^$$' -bench . -benchtime 1x -timeout 60m ./cmd/drover/labtest
+due: ## list the parts of the soak that have not passed on this code
+	@.ci/soak due
+
+soak: ## run the due parts on the last commit, and record them; MINUTES=… limits the time, PART=… names parts (root)
+	@.ci/soak run $(PART)
+
+bench: build ## figures, beside those in .ci/figures; RUN=… picks benchmarks, RECORD=1 writes the table (root)
+	@DROVER_REAL=1 $(BINARIES) .ci/bench
 
 lab: build ## bring up the example lab
 	$(LAB) up examples/lab
@@ -99,8 +103,8 @@ fuzz: ## fuzz the parsers, 30 s each
 	$(GO) test ./inventory -run '^$$' -fuzz FuzzLoad -fuzztime 30s
 	$(GO) test ./provision/plan -run '^$$' -fuzz FuzzDecode -fuzztime 30s
 
-cover: ## test coverage of the unit tests
-	$(GO) test -short -coverprofile=bin/cover.out ./... && $(GO) tool cover -func=bin/cover.out | tail -1
+cover: build ## test coverage of make test
+	$(BINARIES) $(GO) test -timeout 60m -coverprofile=bin/cover.out ./... && $(GO) tool cover -func=bin/cover.out | tail -1
 
 clean: ## remove what was built here; labs and their cache stay
 	rm -rf bin

@@ -15,26 +15,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer/json"
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/yaml"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
-// The rendered files are checked with the real programs, as built by the lab. Without these, the
-// tests are skipped.
-
-func binary(t *testing.T, set, name string) string {
-	t.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Skip(err)
-	}
-	for _, place := range []string{"bin", "files/dl.k8s.io/release/v*/bin/linux/*"} {
-		found, _ := filepath.Glob(filepath.Join(cache, "drover-lab/components", set+"-*", place, name))
-		if len(found) > 0 {
-			return found[len(found)-1]
-		}
-	}
-	t.Skipf("the lab has built no %s", name)
-	return ""
-}
+// The rendered files are checked with the real programs, as built by the lab.
 
 // run returns the output and exit code of a program, which must end by itself.
 func run(t *testing.T, argv ...string) (string, int) {
@@ -75,7 +60,7 @@ func TestFlagsAreKnown(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			argv := append([]string{binary(t, c.set, c.name)}, flags(t, files(t, sets[set])[0].Content)...)
+			argv := append([]string{tiertest.Component(t, c.set, c.name)}, flags(t, files(t, sets[set])[0].Content)...)
 			if out, code := run(t, append(argv, "--version")...); code != 0 {
 				t.Errorf("exit %d: %s", code, out)
 			}
@@ -96,7 +81,7 @@ func write(t *testing.T, content []byte) string {
 }
 
 func TestKubeletConfigIsRead(t *testing.T) {
-	bin := binary(t, "kubernetes", "kubelet")
+	bin := tiertest.Component(t, "kubernetes", "kubelet")
 	for name, k := range map[string]Kubelet{"default": {AllowCgroupV1: true}, "lab": {Config: labKubelet.Config, AllowCgroupV1: true, MaxPods: 50}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -120,12 +105,12 @@ func TestKubeletConfigIsRead(t *testing.T) {
 }
 
 func TestKubeProxyConfigIsRead(t *testing.T) {
-	bin := binary(t, "kubernetes", "kube-proxy")
+	bin := tiertest.Component(t, "kubernetes", "kube-proxy")
 	for name, p := range map[string]KubeProxy{"default": proxy, "lab": labProxy} {
 		to := filepath.Join(t.TempDir(), "out")
 		out, code := run(t, bin, "--config="+write(t, files(t, p)[1].Content), "--write-config-to="+to)
 		if strings.Contains(out, "fsnotify watcher init: too many open files") {
-			t.Skip("this machine has no inotify instance left, which kube-proxy needs to read a file")
+			t.Fatal("this machine has no inotify instance left, which kube-proxy needs to read a file")
 		}
 		if code != 0 {
 			t.Fatalf("%s: exit %d: %s", name, code, out)
@@ -145,7 +130,7 @@ func TestKubeProxyConfigIsRead(t *testing.T) {
 }
 
 func TestContainerdConfigIsRead(t *testing.T) {
-	bin := binary(t, "containerd", "containerd")
+	bin := tiertest.Component(t, "containerd", "containerd")
 	for name, want := range map[string][]string{
 		"containerd":     {"SystemdCgroup = true", "restrict_oom_score_adj = false", "bin_dirs = ['/opt/drover/cni-plugins/current', '/opt/cni/bin']", "sandbox = 'registry.k8s.io/pause:3.10.2'"},
 		"lab-containerd": {"SystemdCgroup = false", "restrict_oom_score_adj = true", "sandbox = '" + labRuntime.SandboxImage + "'"},
@@ -162,15 +147,12 @@ func TestContainerdConfigIsRead(t *testing.T) {
 }
 
 func TestHAProxyConfigIsRead(t *testing.T) {
-	bin, err := exec.LookPath("haproxy")
-	if err != nil {
-		t.Skip(err)
-	}
+	bin := tiertest.Program(t, "haproxy")
 	config := files(t, haproxy)[1].Content
 	// any CA works; Debian has this one
 	const anyCA = "/etc/ssl/certs/ca-certificates.crt"
 	if _, err := os.Stat(anyCA); err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	config = bytes.ReplaceAll(config, []byte(cert("ca")), []byte(anyCA))
 	if out, code := run(t, bin, "-c", "-f", write(t, config)); code != 0 || strings.Contains(out, "WARNING") {
@@ -181,10 +163,7 @@ func TestHAProxyConfigIsRead(t *testing.T) {
 var installed = regexp.MustCompile(`/opt/drover/\S+|/usr/sbin/haproxy`)
 
 func TestUnitsAreRead(t *testing.T) {
-	bin, err := exec.LookPath("systemd-analyze")
-	if err != nil {
-		t.Skip(err)
-	}
+	bin := tiertest.Program(t, "systemd-analyze")
 	dir := t.TempDir()
 	argv := []string{bin, "verify", "--man=no"}
 	for name, c := range sets {

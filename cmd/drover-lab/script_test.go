@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 var update = flag.Bool("update", false, "rewrite the files scripts compare with")
@@ -41,7 +43,7 @@ func TestScripts(t *testing.T) {
 			return chmodAll(0o755, filepath.Dir(bin), bin, env.WorkDir)
 		},
 		Condition: func(cond string) (bool, error) {
-			return cond == "root" && os.Geteuid() == 0, nil
+			return cond == "real" && tiertest.IsReal(), nil // such lines need root
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"exits": exits,

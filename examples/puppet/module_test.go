@@ -19,6 +19,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 const (
@@ -26,14 +27,10 @@ const (
 	fragments = "drover/spec/fixtures/fragments" // the specs hold the module to them
 )
 
-// run runs one of Puppet's programs in the module, which has to succeed. The test is
-// skipped where there is none.
+// run runs one of Puppet's programs in the module, which has to succeed.
 func run(t *testing.T, program string, args ...string) string {
 	t.Helper()
-	path, err := exec.LookPath(program)
-	if err != nil {
-		t.Skipf("%s is not installed: `.ci/tools` installs it on Debian", program)
-	}
+	path := tiertest.Program(t, program)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, args...)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/bigiptest"
 )
 
@@ -50,9 +51,8 @@ func playbooks(t *testing.T, d *bigiptest.Device) func(args ...string) (ran, cha
 
 // F5's modules were written against real devices, and know nothing of this one.
 func TestAnsibleModules(t *testing.T) {
-	if os.Getenv("DROVER_SOAK") == "" {
-		t.Skip("takes minutes: make soak PART=bigip")
-	}
+	tiertest.Soak(t)
+	tiertest.Program(t, "ansible-playbook")
 	d := bigiptest.New(bigiptest.Options{AssumeUp: true})
 	d.AddUser("admin", "secret", bigiptest.Administrator, "")
 	d.AddUser("manager", "secret", bigiptest.Manager, "team")

@@ -29,6 +29,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/kube/kubetest"
@@ -52,10 +53,7 @@ type cluster struct {
 }
 
 func newCluster(t *testing.T) cluster {
-	etcd, api, err := kubetest.Find()
-	if err != nil || testing.Short() {
-		t.Skip("it needs a real kube-apiserver, and no -short: ", err)
-	}
+	etcd, api := tiertest.Component(t, "etcd", "etcd"), tiertest.Component(t, "kubernetes", "kube-apiserver")
 	server, err := kubetest.Start(t.TempDir(), etcd, api)
 	if server != nil {
 		t.Cleanup(server.Stop)

@@ -1,6 +1,7 @@
 package labkit
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -16,6 +17,10 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/droverctl/drover/cmd/drover-lab/internal/cgroup"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // workEnv holds the suite's scratch directory. It is set only in the child process that runs the
@@ -34,8 +39,6 @@ type Suite struct {
 	Binaries []string
 	// Labs lists every lab that the tests may create.
 	Labs []Lab
-	// Turns has the tests that are not part of every run. It may be nil.
-	Turns Turns
 	// Before records this machine's state before the tests. The returned function checks it after
 	// the labs are removed. It may be nil.
 	Before func() (after func() error, err error)
@@ -45,7 +48,7 @@ type Suite struct {
 func (s Suite) unable() string {
 	for _, name := range s.Binaries {
 		if os.Getenv(name) == "" {
-			return fmt.Sprintf("the lab suites need %s, a binary: run `make lab-test`", name)
+			return fmt.Sprintf("the lab suites need %s, a binary: run `make test-lab`", name)
 		}
 	}
 	if os.Geteuid() != 0 {
@@ -54,20 +57,20 @@ func (s Suite) unable() string {
 	return ""
 }
 
-// Need skips the test where labs cannot be made, or if it is another test's turn.
+// Need skips the test in `make test`. In other tiers it fails the test where labs cannot be made.
 func (s Suite) Need(t testing.TB) {
 	t.Helper()
+	tiertest.Real(t)
 	if why := s.unable(); why != "" {
-		t.Skip(why)
+		t.Fatal(why)
 	}
-	s.Turns.test(t)
 }
 
 // Main is called from TestMain and returns the exit code. It runs the tests in a child process, so that this
 // process can remove the labs even after a panic, a timeout or a signal.
 func (s Suite) Main(m *testing.M) int {
 	flag.Parse()
-	if s.unable() != "" || os.Getenv(workEnv) != "" {
+	if !tiertest.IsReal() || s.unable() != "" || os.Getenv(workEnv) != "" {
 		return m.Run()
 	}
 	code, err := s.supervise()
@@ -106,7 +109,7 @@ func (s Suite) supervise() (code int, err error) {
 			return 1, err
 		}
 	}
-	code, err = runTests(signals)
+	code, err = s.runTests(signals)
 	start := time.Now()
 	err = errors.Join(err, s.clear(), after())
 	fmt.Printf("labs taken down in %s\n", time.Since(start).Round(100*time.Millisecond))
@@ -114,7 +117,7 @@ func (s Suite) supervise() (code int, err error) {
 }
 
 // runTests runs the tests in a child process of the same binary, and returns the exit code.
-func runTests(signals <-chan os.Signal) (int, error) {
+func (s Suite) runTests(signals <-chan os.Signal) (int, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return 1, err
@@ -126,6 +129,9 @@ func runTests(signals <-chan os.Signal) (int, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		return 1, err
+	}
+	if err := s.weigh(cmd.Process.Pid); err != nil {
+		return 1, errors.Join(err, cmd.Process.Kill())
 	}
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
@@ -151,9 +157,34 @@ func runTests(signals <-chan os.Signal) (int, error) {
 	}
 }
 
+// group returns the control group of the tests and of the programs that they start.
+func (s Suite) group() string { return "/suite-" + s.Name }
+
+// weigh gives the tests' process the same share of the processors as the labs. With less, busy machines would starve
+// drover and the clients that watch them.
+func (s Suite) weigh(pid int) error {
+	tree, err := cgroup.Open()
+	if err != nil {
+		return err
+	}
+	if err := tree.CPU().Move(s.group(), pid); err != nil {
+		return err
+	}
+	return tree.SetCPUWeight(s.group(), machine.LabsWeight)
+}
+
+// removeGroup kills what the tests have left running, and removes their control group.
+func (s Suite) removeGroup(ctx context.Context) error {
+	tree, err := cgroup.Open()
+	if err != nil {
+		return err
+	}
+	return errors.Join(tree.Kill(ctx, s.group()), tree.Remove(ctx, s.group()))
+}
+
 // clear removes the processes, labs and scratch directories of this suite, and fails if any remain.
 func (s Suite) clear() error {
-	errs := []error{s.killLeftovers()}
+	errs := []error{s.killLeftovers(), s.removeGroup(context.Background())}
 	for _, l := range s.Labs {
 		if out, err := exec.Command(os.Getenv("DROVER_LAB"), l.Flags("down")...).CombinedOutput(); err != nil {
 			errs = append(errs, fmt.Errorf("taking %s down: %w: %s", l.Name, err, out))
@@ -199,22 +230,6 @@ func WorkDir() string { return os.Getenv(workEnv) }
 
 // TempDir returns the TMPDIR of the commands that the tests run.
 func TempDir() string { return filepath.Join(WorkDir(), "tmp") }
-
-// Soak reports whether DROVER_SOAK is set, which selects full iteration counts instead of the reduced ones of
-// `make test`.
-func Soak() bool { return os.Getenv("DROVER_SOAK") != "" }
-
-// Seed returns the random seed: DROVER_SEED, or the current time. It logs the seed, so that a failure can be
-// reproduced.
-func Seed(t testing.TB) int64 {
-	t.Helper()
-	n, err := strconv.ParseInt(os.Getenv("DROVER_SEED"), 10, 64)
-	if err != nil {
-		n = time.Now().Unix()
-	}
-	t.Logf("seed %d: repeat with SEED=%d", n, n)
-	return n
-}
 
 // Process is an entry of the process table.
 type Process struct {

@@ -7,13 +7,13 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // Whatever is done within a namespace, no thread of the process stays there.
 func TestWithinLeavesNobodyBehind(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("network namespaces need root")
-	}
+	tiertest.Root(t)
 	const name = "labkit-within"
 	if out, err := exec.Command("ip", "netns", "add", name).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // crashing prepares a test that kills: the machine as it was before.
@@ -37,12 +38,7 @@ func (l lab) downToNothing(t *testing.T, before traces) {
 }
 
 // kills is how many moments a run kills at.
-func kills() int {
-	if labkit.Soak() {
-		return 10
-	}
-	return 3
-}
+const kills = 10
 
 // However far an up got when it is killed, down removes all of it; and another
 // up, instead, completes it.
@@ -56,15 +52,15 @@ func TestKilledUpIsTakenDownWhole(t *testing.T) {
 	l.healthy(t)
 	l.downToNothing(t, before)
 	t.Logf("a whole up takes %s", whole.Took.Round(time.Millisecond))
-	r := rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 5))
-	for n := range kills() {
+	r := rand.New(rand.NewPCG(tiertest.Seed(t), 5))
+	for n := range kills {
 		// One moment in each part of the whole, so that each is met.
-		moment := time.Duration((float64(n) + r.Float64()) / float64(kills()) * float64(whole.Took))
+		moment := time.Duration((float64(n) + r.Float64()) / float64(kills) * float64(whole.Took))
 		up := l.Start(t, "up", inventory)
 		killed := up.After(moment, syscall.SIGKILL)
 		up.Result()
 		t.Logf("killed %v after %s", killed, moment.Round(time.Millisecond))
-		if labkit.Soak() && n%2 == 1 || n == kills()-1 {
+		if n%2 == 1 {
 			again := l.Run(t, "up", inventory)
 			if again.Code != 0 {
 				t.Fatalf("up after a killed one: %s", again)
@@ -79,8 +75,8 @@ func TestKilledUpIsTakenDownWhole(t *testing.T) {
 func TestKilledDownIsDoneAgain(t *testing.T) {
 	l, before := crashing(t)
 	inventory := l.inventory(t, 1, 0, 1)
-	r := rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 9))
-	for range kills() {
+	r := rand.New(rand.NewPCG(tiertest.Seed(t), 9))
+	for range kills {
 		l.Must(t, "up", inventory)
 		down := l.Start(t, "down")
 		moment := time.Duration(r.Int64N(int64(600 * time.Millisecond)))
@@ -103,7 +99,7 @@ func TestKilledWhileBuildingAnImage(t *testing.T) {
 		}
 		return nil
 	})
-	delay := time.Duration(rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 7)).Int64N(int64(10 * time.Second)))
+	delay := time.Duration(rand.New(rand.NewPCG(tiertest.Seed(t), 7)).Int64N(int64(10 * time.Second)))
 	if !up.After(delay, syscall.SIGKILL) {
 		t.Fatalf("it ended by itself: %s", up.Result())
 	}

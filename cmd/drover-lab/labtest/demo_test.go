@@ -19,12 +19,9 @@ import (
 // the answer of a web server in the cluster, asked through a BIG-IP.
 func TestDemo(t *testing.T) {
 	suite.Need(t)
-	if !labkit.Soak() {
-		t.Skip("takes minutes and the demo's own lab: `make soak PART=lab` runs it")
-	}
 	const name = "lab" // the demo's
 	if _, err := os.Stat(string(state.Root(state.DefaultRoot).Lab(name).Path())); err == nil {
-		t.Skip("somebody's demo is up: `make demo-down` removes it")
+		t.Fatal("a demo is up: `make demo-down` removes it")
 	}
 	cache, err := components.DefaultCache()
 	if err != nil {

@@ -1,10 +1,6 @@
 // Package labtest holds the lab suites: they drive the real drover-lab as a user
-// does, by its command line, against real machines. They run only when the
-// environment names the binary (make lab-test, soak and bench do):
-//
-//	DROVER_LAB   the binary; without it every test is skipped
-//	DROVER_SEED  the random seed; printed with every run
-//	DROVER_SOAK  if set, run all iterations, not the reduced number of make test
+// does, by its command line, against real machines. .ci/parts says which of them
+// `make ci` runs. `make test-lab RUN=TestShape` runs one by name.
 //
 // The tested properties, and their tests:
 //

@@ -31,11 +31,6 @@ var suite = labkit.Suite{
 	StateDir: stateDir,
 	Binaries: []string{"DROVER_LAB"},
 	Labs:     []labkit.Lab{sharedLab.Lab, crashLab.Lab, otherLab.Lab, clashLab.Lab, benchLab.Lab},
-	Turns: labkit.Turns{ // the tests that break or repair a lab; each turn takes about a minute and a half
-		{"TestUpAgainRepairs", "TestUpAgainRepairsTheNetwork", "TestUpAgainRepairsTheFabric", "TestUpAgainAddsWhatTheInventoryGained"},
-		{"TestKilledUpIsTakenDownWhole", "TestKilledDownIsDoneAgain", "TestKilledWhileBuildingAnImage", "TestTwoAtOnce", "TestTwoLabsAtOnce"},
-		{"TestCutOfTwo", "TestCutFromAll", "TestCutFromGatewayMirrorAndAdmin", "TestCutOutlivesPowerCycle", "TestShape", "TestPowerOffIsOrderly"},
-	},
 }
 
 func TestMain(m *testing.M) {

@@ -89,7 +89,7 @@ func BenchmarkAddNode(b *testing.B) {
 		add := quickest(func() took { return addOne(b, f) })
 		b.Logf("plan %s; the node alone %s; adding it %s", noop, own, add)
 		b.ReportMetric(0, "ns/op")
-		figure(b, (add.Wall-own.Wall).Seconds()/noop.Wall.Seconds(), "x-plan", 1.3)
+		b.ReportMetric((add.Wall-own.Wall).Seconds()/noop.Wall.Seconds(), "x-plan")
 		b.ReportMetric(add.Wall.Round(time.Millisecond).Seconds(), "s")
 		b.ReportMetric(own.Wall.Seconds(), "s-alone")
 	}

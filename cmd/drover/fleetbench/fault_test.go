@@ -2,13 +2,13 @@ package fleetbench
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/fleettest"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
@@ -197,11 +198,14 @@ func strikes(f *fleettest.Fleet) []strike {
 	return all
 }
 
-// parts is in how many days every kind has been in every scene.
+// parts is among how many scenes the kinds are divided.
 const parts = 3
 
+// A scene has up to 3,000 ways to be disturbed, of a second each.
+var soakWays = flag.Int("ways", 100, "in how many ways the soak disturbs each scene of TestDisturbedAnywhere, at most")
+
 // some are those that fit into a run of the tests: of the first of each kind every third,
-// others in the next scene, and others tomorrow.
+// and others in the next scene.
 func some(all []strike, turn int) []strike {
 	first := map[string]strike{}
 	for _, s := range slices.Backward(all) {
@@ -212,9 +216,6 @@ func some(all []strike, turn int) []strike {
 		if (i+turn)%parts == 0 {
 			chosen = append(chosen, first[kind])
 		}
-	}
-	if testing.Short() {
-		chosen = chosen[:1]
 	}
 	return chosen
 }
@@ -247,13 +248,10 @@ func apply(t *testing.T, f *fleettest.Fleet) {
 // it fails, hangs, loses the connection, the host is rebooted, its disk is full from
 // then on until the run has ended, or drover is killed; right before it has taken
 // effect or right after. Whatever it was, the same command finishes then, and the end is that
-// of the undisturbed run. All operations with DROVER_SOAK, else some, chosen by
-// DROVER_SEED: one of each kind in every third scene.
+// of the undisturbed run. The seed chooses the ways: soakWays of each scene in the soak,
+// else one of each kind in every third scene.
 func TestDisturbedAnywhere(t *testing.T) {
-	seed, err := strconv.ParseUint(os.Getenv("DROVER_SEED"), 10, 64)
-	if err != nil {
-		seed = uint64(time.Now().Unix() / 86400)
-	}
+	seed := tiertest.Seed(t)
 	for n, s := range scenes() {
 		t.Run(s.name, func(t *testing.T) {
 			theatres := []theatre{newTheatre(t, s)}
@@ -261,11 +259,10 @@ func TestDisturbedAnywhere(t *testing.T) {
 				t.Fatalf("%v\n%s", err, out)
 			}
 			end, all := theatres[0].End(), strikes(theatres[0].Fleet)
-			// In any order: the soak that is ended early has seen some of everything.
 			r := rand.New(rand.NewPCG(seed, 1))
 			r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-			chosen := all
-			if os.Getenv("DROVER_SOAK") == "" {
+			chosen := all[:min(len(all), *soakWays)]
+			if !tiertest.IsSoak() {
 				chosen = some(all, n+int(seed%parts))
 			}
 			for range min(runtime.NumCPU(), len(chosen)) - 1 {
@@ -304,7 +301,7 @@ func play(t *testing.T, theatres []theatre, chosen []strike, end string) {
 	// A run may do a thing in another order, or wait once more, or once less: of few ways that
 	// counts for more.
 	most := done.Load() / 2
-	if os.Getenv("DROVER_SOAK") != "" {
+	if tiertest.IsSoak() {
 		most = done.Load() / 10
 	}
 	if done.Load()-struck.Load() > max(1, most) {

@@ -6,13 +6,12 @@ import (
 	"testing"
 )
 
-// figure reports what was measured beside what it may be, and fails when it is more.
-func figure(b *testing.B, have float64, unit string, most float64) {
+// reportCount reports a count, and fails when it is too high. It is not for times or memory, which depend on the machine.
+func reportCount(b *testing.B, have float64, unit string, most float64) {
 	b.Helper()
 	b.ReportMetric(have, unit)
-	b.Logf("%10.2f %s, of at most %g", have, unit, most)
 	if have > most {
-		b.Errorf("%.2f %s: more than %g", have, unit, most)
+		b.Errorf("%g %s: more than %g", have, unit, most)
 	}
 }
 

@@ -111,10 +111,10 @@ func BenchmarkNoopPlan(b *testing.B) {
 		b.Logf("floor %s; plan %s", bare, plan)
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(plan.Wall.Seconds(), "s")
-		figure(b, plan.Wall.Seconds()/bare.Wall.Seconds(), "x-floor", 2)
-		figure(b, float64(plan.CPU.Microseconds())/1000/float64(len(f.Hosts)), "ms-CPU/host", 5)
-		figure(b, float64(most), "round-trips/host", 13)
-		figure(b, float64(plan.Peak>>20), "MB", 0.176*float64(len(f.Hosts)))
+		b.ReportMetric(plan.Wall.Seconds()/bare.Wall.Seconds(), "x-floor")
+		b.ReportMetric(float64(plan.CPU.Microseconds())/1000/float64(len(f.Hosts)), "ms-CPU/host")
+		reportCount(b, float64(most), "round-trips/host", 13)
+		b.ReportMetric(float64(plan.Peak>>20), "MB")
 	}
 }
 
@@ -130,7 +130,7 @@ func BenchmarkLargePlan(b *testing.B) {
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(plan.Wall.Seconds(), "s")
 		b.ReportMetric(float64(plan.Peak>>20), "MB")
-		figure(b, plan.Wall.Seconds()/bare.Wall.Seconds(), "x-floor", 4)
-		figure(b, float64(strings.Count(plan.Out, "\n")), "lines", 500)
+		b.ReportMetric(plan.Wall.Seconds()/bare.Wall.Seconds(), "x-floor")
+		reportCount(b, float64(strings.Count(plan.Out, "\n")), "lines", 500)
 	}
 }

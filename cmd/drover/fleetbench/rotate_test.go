@@ -3,14 +3,13 @@ package fleetbench
 import (
 	"bytes"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/fleettest"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
@@ -38,16 +37,17 @@ func stagesOn(f *fleettest.Fleet) string {
 }
 
 // A rotation is killed before and after each write to a host or the API. Every second time an apply comes next, as
-// Puppet's would. Then the same command ends it. Without DROVER_SOAK it is one write of one rotation, on one master.
+// Puppet's would. Then the same command ends it. Outside the soak it is one write of one rotation, on one master.
 func TestRotationKilled(t *testing.T) {
 	t.Parallel()
-	kinds, masters, soak := []string{"encryption", "service-account", "ca"}, 3, os.Getenv("DROVER_SOAK") != ""
-	day := uint64(time.Now().Unix() / 86400)
+	kinds, masters, soak := []string{"encryption", "service-account", "ca"}, 3, tiertest.IsSoak()
+	seed := tiertest.Seed(t)
 	if !soak {
-		kinds, masters = kinds[day%3:][:1], 1
+		kinds, masters = kinds[seed%3:][:1], 1
 	}
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
 			var runs atomic.Int64
 			th := newTheatre(t, scene{masters: masters, nodes: 1, command: []string{"certs", "rotate", kind, "--now"}, before: apply,
 				ended: func(t *testing.T, f *fleettest.Fleet) bool {
@@ -65,7 +65,7 @@ func TestRotationKilled(t *testing.T) {
 				op := th.Hosts[s.host].Machine.Ops()[s.n-1]
 				return !strings.Contains(op.Line, "drover-write-files") && !strings.Contains(op.Line, "drover-relink") && !bytes.Contains(op.Stdin, []byte("systemctl enable"))
 			})
-			rand.New(rand.NewPCG(day, 1)).Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
+			rand.New(rand.NewPCG(seed, 1)).Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
 			t.Logf("%d ways to be killed", len(kills))
 			if !soak {
 				kills = kills[:1]

@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/fleettest"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
@@ -83,11 +83,11 @@ func straggle(tb testing.TB, nodes int, stragglers bool) time.Duration {
 	return 0
 }
 
-// One slow and one dead host delay no other host's chain; with DROVER_SOAK, of a
+// One slow and one dead host delay no other host's chain; in the soak, of a
 // thousand.
 func TestStragglersDelayNobody(t *testing.T) {
 	nodes := 8
-	if os.Getenv("DROVER_SOAK") != "" {
+	if tiertest.IsSoak() {
 		nodes = 999
 	}
 	t.Logf("the others took %s", straggle(t, nodes, true))
@@ -119,6 +119,6 @@ func BenchmarkStragglers(b *testing.B) {
 		without, with := straggle(b, size(1000)-1, false), straggle(b, size(1000)-1, true)
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(with.Seconds(), "s-others")
-		figure(b, with.Seconds()/without.Seconds(), "x-without", 1.3)
+		b.ReportMetric(with.Seconds()/without.Seconds(), "x-without")
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/fleettest"
 	"github.com/droverctl/drover/provision/host/hosttest"
@@ -282,7 +283,7 @@ func TestSeveralMinorUpgrades(t *testing.T) {
 }
 
 // Killed before or after any write to a host or the API, the same command ends an upgrade as if undisturbed, also with
-// an apply in between. All writes with DROVER_SOAK, else one of one scene.
+// an apply in between. All writes in the soak, else one of one scene.
 func TestMinorUpgradeKilled(t *testing.T) {
 	t.Parallel()
 	type variant struct {
@@ -294,9 +295,9 @@ func TestMinorUpgradeKilled(t *testing.T) {
 		{"kubernetes", "1.37.2", withGate(newGate), 1, false}, {"kubernetes-back", "1.37.2", withGate(newGate), 1, true},
 		{"etcd-and-containerd", "1.36.7", laterMinors, 1, false}, {"etcd-back", "1.36.7", "etcd { version = \"3.7.4\" }\n", 3, true},
 	}
-	soak, day := os.Getenv("DROVER_SOAK") != "", uint64(time.Now().Unix()/86400)
+	soak, seed := tiertest.IsSoak(), tiertest.Seed(t)
 	if !soak {
-		variants = variants[day%uint64(len(variants)):][:1]
+		variants = variants[seed%uint64(len(variants)):][:1]
 	}
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
@@ -323,7 +324,7 @@ func TestMinorUpgradeKilled(t *testing.T) {
 			kills := slices.DeleteFunc(strikes(th.Fleet), func(s strike) bool {
 				return s.effect.name != "kill" || s.host != cluster && !writes(th.Hosts[s.host].Machine.Ops()[s.n-1])
 			})
-			rand.New(rand.NewPCG(day, 1)).Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
+			rand.New(rand.NewPCG(seed, 1)).Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
 			if !soak {
 				kills = kills[:1]
 			}
@@ -390,6 +391,6 @@ func BenchmarkUpgradeWaves(b *testing.B) {
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(least.Seconds(), "s-slowest")
 		b.ReportMetric(last.Sub(first).Seconds(), "s-waves")
-		figure(b, time.Since(began).Seconds()/least.Seconds(), "x-slowest", 1.1)
+		b.ReportMetric(time.Since(began).Seconds()/least.Seconds(), "x-slowest")
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 const (
@@ -23,13 +24,8 @@ const (
 
 // The files of examples/autoscale, unchanged, with the real Prometheus and prometheus-adapter.
 func TestAutoscaleExample(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it compiles prometheus-adapter and waits for an autoscaler: `make soak PART=autoscale` runs it")
-	}
 	suite.Need(t)
-	if _, err := os.Stat(prometheus); err != nil {
-		t.Fatalf("%v: `.ci/tools soak` installs it on Debian", err)
-	}
+	tiertest.Program(t, prometheus)
 	adapter := buildAdapter(t)
 	c := begin(t, autoscaleLab, shape{Masters: 1, Nodes: 1, Routers: 1, Services: map[string]string{"f5-a": labkit.Services("203.0.113.10-203.0.113.19")}})
 	c.bootstrap(t)

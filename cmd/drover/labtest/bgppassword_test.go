@@ -41,9 +41,7 @@ func (c *cluster) passwordsChange(t *testing.T) {
 	const second = "another-" + bgpSecret
 	c.withPassword(t, second)
 	c.applyLeavesPasswords(t, node)
-	if labkit.Soak() {
-		c.refusedWhileAnotherIsDown(t, node)
-	}
+	c.refusedWhileAnotherIsDown(t, node)
 	c.changePassword(t, second)
 
 	r := c.drover(t, "bgp", "password", "--mesh", "--auto-approve")

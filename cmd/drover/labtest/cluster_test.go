@@ -223,15 +223,23 @@ func begin(t testing.TB, l lab, s shape, flags ...string) *cluster {
 	return c
 }
 
+// running returns the cluster whose machines run, if it is in that lab, and else nil.
+func running(l lab) *cluster {
+	current.Lock()
+	defer current.Unlock()
+	if current.c == nil || current.c.lab != l {
+		return nil
+	}
+	return current.c
+}
+
 // shared is the cluster most tests use: one master, one node, one BIG-IP; made by
 // the first of them.
 func shared(t testing.TB) *cluster {
 	t.Helper()
 	suite.Need(t)
-	current.Lock()
-	c := current.c
-	current.Unlock()
-	if c != nil && c.lab == oneLab {
+	c := running(oneLab)
+	if c != nil {
 		if c.booted == 0 {
 			t.Fatal("the shared cluster could not be made: see the test that tried first")
 		}

@@ -78,9 +78,6 @@ func TestKubeletsGetServingCertificates(t *testing.T) {
 
 // check names each defect of a kubelet's certificate or of the API server's right, and its fix ends it.
 func TestCheckNamesWhyLogsFail(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it waits for minutes: make soak")
-	}
 	c := shared(t)
 	const master, node, current = "kube-master-1", "kube-node-1", "/var/lib/kubelet/pki/kubelet-server-current.pem"
 	const fails = node + ": kubectl logs and exec fail: "

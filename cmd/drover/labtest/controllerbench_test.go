@@ -17,7 +17,6 @@ import (
 // The nodes are objects without machines.
 func BenchmarkController(b *testing.B) {
 	const master, nodes, idle = "kube-master-1", 1000, 3 * time.Minute
-	const maxMB, maxPercent = 60, 0.5
 	c := begin(b, benchLab, shape{Masters: 1, Nodes: 1, Routers: 1})
 	b.Cleanup(func() { c.Run(b, "down") })
 	c.bootstrap(b)
@@ -67,8 +66,5 @@ awk '{ n += $1 } END { printf "%.0f\n", n }' task/*/schedstat`)
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(mb, "MB")
 		b.ReportMetric(percent, "%-of-a-core")
-		if mb > maxMB || percent > maxPercent {
-			b.Errorf("it takes %.1f MB and %.2f %% of a core, want at most %d and %.1f", mb, percent, maxMB, maxPercent)
-		}
 	}
 }

@@ -69,9 +69,11 @@ func TestMastersRenewTheirCertificates(t *testing.T) {
 		c.kubectl(t, "-n", "kube-system", "delete", "lease", "drover-certificates")
 		c.awaitEvent(t, "CertificatesRenewed")
 	})
-	if !labkit.Soak() {
-		return
-	}
+}
+
+// Masters also renew certificates that have expired, and running programs take the new ones.
+func TestMastersRenewLateCertificates(t *testing.T) {
+	c := shared(t)
 	t.Run("after their end, while the API is down", func(t *testing.T) {
 		c.endCertificates(t, time.Now().Add(-time.Minute))
 		c.ssh(t, loopsMaster, "systemctl kill --signal=KILL "+masterUnits)

@@ -69,9 +69,6 @@ journalctl --sync; journalctl -u kube-scheduler -n 1000`
 
 // status begins with the worst problem and its fix, and support writes its archive, while a cluster falls apart.
 func TestStatusOfAnOutage(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it makes a cluster of three masters: `make soak PART=outage` runs it")
-	}
 	c := begin(t, threeLab, shape{Masters: 3, Nodes: 1, Routers: 1, Services: map[string]string{"f5-a": labkit.Services("203.0.113.10-203.0.113.19")}})
 	c.bootstrap(t)
 	t.Run("no secret", c.supportHasNoSecret)

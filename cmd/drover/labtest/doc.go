@@ -1,14 +1,11 @@
 // Package labtest has drover's end-to-end tests. The drover binary installs and maintains real clusters in labs:
-// groups of local machines that drover-lab creates. These environment variables control the tests:
-//
-//	DROVER       the drover binary; without it every test is skipped
-//	DROVER_LAB   the drover-lab binary; without it every test is skipped
-//	DROVER_SEED  the random seed; printed with every run
-//	DROVER_SOAK  if set, use full iteration counts instead of the reduced ones of `make test`
+// groups of local machines that drover-lab creates. .ci/parts says which of them `make ci` runs, and which part of the
+// soak has each other one. `make test-lab RUN=TestPuppet` runs one by name.
 //
 // drover's guarantees, and the tests that cover them:
 //
 //	a new cluster serves pods behind BIG-IPs               TestBootstrap, TestThreeMastersTwoNodes
+//	a cluster serves, grows, shrinks and is reset          TestFromBootstrapToReset
 //	a second apply changes nothing                         TestApplyAgainChangesNothing
 //	drift is reported, and only drift is repaired          TestDrift
 //	drop-ins, lost rules and drop policies are reported    TestDisturbedWhileActive
@@ -55,5 +52,5 @@
 //
 // The suite has its own lab names, networks and state directory. Most tests share a cluster of one master and
 // one node. Their file names sort first, so that they run before the test that removes this cluster. The others
-// take turns: see turns_test.go. The suite's parent process removes all labs at the end, even if the tests crash.
+// make their own. The suite's parent process removes all labs at the end, even if the tests crash.
 package labtest

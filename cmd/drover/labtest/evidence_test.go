@@ -54,34 +54,39 @@ func TestEvidence(t *testing.T) {
 		})
 	}
 
-	t.Run("a pod", func(t *testing.T) {
-		patch := func(p string) {
-			c.kubectl(t, "patch", "-n", "kube-system", "deployment/coredns", "--type=json", "-p", p)
+	t.Run("a pod", func(t *testing.T) { c.podDoesNotStart(t, false) })
+}
+
+// When apply has waited for a pod for as long as it may, its error has the pod's Events.
+func TestApplyGivesUpOnAPod(t *testing.T) { shared(t).podDoesNotStart(t, true) }
+
+func (c *cluster) podDoesNotStart(t *testing.T, untilApplyGivesUp bool) {
+	patch := func(p string) {
+		c.kubectl(t, "patch", "-n", "kube-system", "deployment/coredns", "--type=json", "-p", p)
+	}
+	// A container that is not drover's to take away.
+	patch(`[{"op": "add", "path": "/spec/template/spec/containers/-", "value": {"name": "beside", "image": "registry.k8s.io/no-such:v1"}}]`)
+	b := labkit.Start(t, os.Getenv("DROVER"), "-i", c.path(), "apply", "--auto-approve")
+	labkit.Await(t, 2*time.Minute, "it says which pod it waits for, and why", func() error {
+		said := b.Stderr.String()
+		if !strings.Contains(said, "pod kube-system/coredns-") || !strings.Contains(said, "container beside ") || !strings.Contains(said, "registry.k8s.io/no-such:v1") {
+			return errors.New(said)
 		}
-		// A container that is not drover's to take away.
-		patch(`[{"op": "add", "path": "/spec/template/spec/containers/-", "value": {"name": "beside", "image": "registry.k8s.io/no-such:v1"}}]`)
-		b := labkit.Start(t, os.Getenv("DROVER"), "-i", c.path(), "apply", "--auto-approve")
-		labkit.Await(t, 2*time.Minute, "it says which pod it waits for, and why", func() error {
-			said := b.Stderr.String()
-			if !strings.Contains(said, "pod kube-system/coredns-") || !strings.Contains(said, "container beside ") || !strings.Contains(said, "registry.k8s.io/no-such:v1") {
-				return errors.New(said)
-			}
-			return nil
-		})
-		if labkit.Soak() { // until it gives up
-			r := b.Result()
-			for _, want := range []string{"Deployment kube-system/coredns has ", "\n  Warning Failed: Failed to pull image \"registry.k8s.io/no-such:v1\""} {
-				if r.Code != 1 || !strings.Contains(r.Stderr, want) {
-					t.Errorf("no %q in what it says: %s", want, r)
-				}
-			}
-			t.Log(r)
-			b = labkit.Start(t, os.Getenv("DROVER"), "-i", c.path(), "apply", "--auto-approve")
-		}
-		patch(`[{"op": "remove", "path": "/spec/template/spec/containers/1"}]`)
-		if r := b.Result(); r.Code != 0 {
-			t.Errorf("it does not go on when the image is mended: %s", r)
-		}
-		c.inSync(t)
+		return nil
 	})
+	if untilApplyGivesUp {
+		r := b.Result()
+		for _, want := range []string{"Deployment kube-system/coredns has ", "\n  Warning Failed: Failed to pull image \"registry.k8s.io/no-such:v1\""} {
+			if r.Code != 1 || !strings.Contains(r.Stderr, want) {
+				t.Errorf("no %q in what it says: %s", want, r)
+			}
+		}
+		t.Log(r)
+		b = labkit.Start(t, os.Getenv("DROVER"), "-i", c.path(), "apply", "--auto-approve")
+	}
+	patch(`[{"op": "remove", "path": "/spec/template/spec/containers/1"}]`)
+	if r := b.Result(); r.Code != 0 {
+		t.Errorf("it does not go on when the image is mended: %s", r)
+	}
+	c.inSync(t)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // event is what drover tells of a change: as soon as it begins, and when it is done.
@@ -109,20 +110,11 @@ func disturbances() []disturbance {
 // However far an apply got when it was killed, at whatever it was doing with etcd or
 // the API, or its host was lost to it or full: the next one goes on from there, and
 // the one that is left alone finishes. The cluster is then what an undisturbed run
-// makes. With DROVER_SOAK every boundary has its kill, and each disturbance several
-// moments; else some have, chosen by the seed.
+// makes. Every boundary has its kill, and each disturbance several moments.
 func TestDisturbedApplyGoesOn(t *testing.T) {
 	suite.Need(t)
-	r := rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 11))
+	r := rand.New(rand.NewPCG(tiertest.Seed(t), 11))
 	s, want := undisturbed(t)
-	if !labkit.Soak() {
-		c := begin(t, killLab, s)
-		// The quick one: a full disk may keep a node from being ready for as long as apply waits.
-		c.disturbed(t, r, disturbances()[0])
-		c.killedAtSome(t, r, 2, 60, event.boundary)
-		c.finishes(t, want)
-		return
-	}
 	for _, d := range disturbances() {
 		for range 3 {
 			c := begin(t, killLab, s)
@@ -144,10 +136,7 @@ func TestDisturbedApplyGoesOn(t *testing.T) {
 // the next apply goes on, and the end is that of an undisturbed run.
 func TestLargerClusterKilledGoesOn(t *testing.T) {
 	suite.Need(t)
-	if !labkit.Soak() {
-		t.Skip("25 kills take long: with DROVER_SOAK only")
-	}
-	r := rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 12))
+	r := rand.New(rand.NewPCG(tiertest.Seed(t), 12))
 	s := shape{Masters: 3, Nodes: 2, Routers: 2}
 	c := begin(t, threeLab, s)
 	c.bootstrap(t)

@@ -18,13 +18,10 @@ const former = "489aefd"
 // purpose, and that restarts only kube-proxy, which changes to the kubelet's certificate.
 func TestClusterOfAFormerDrover(t *testing.T) {
 	suite.Need(t)
-	if !labkit.Soak() {
-		t.Skip("it compiles a former drover: a part of `make soak`")
-	}
 	source, binary := filepath.Join(t.TempDir(), "source"), filepath.Join(t.TempDir(), "drover")
 	checkout := filepath.Dir(filepath.Dir(os.Getenv("DROVER"))) // of which that is bin/drover
 	if r := labkit.Run(t, "", "git", "-C", checkout, "worktree", "add", "--detach", source, former); r.Code != 0 {
-		t.Skipf("this checkout has no history: %s", r)
+		t.Fatalf("this checkout has no history; run `git fetch --unshallow`: %s", r)
 	}
 	t.Cleanup(func() { labkit.Run(t, "", "git", "-C", checkout, "worktree", "remove", "--force", source) })
 	if r := labkit.Run(t, "", "go", "-C", source, "build", "-trimpath", "-o", binary, "./cmd/drover"); r.Code != 0 {

@@ -23,9 +23,6 @@ import (
 // A full etcd is reported with what takes the room, still answers reads, is saved in snapshots, and takes writes
 // again after `drover etcd defrag`.
 func TestFullEtcd(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it needs a cluster of its own: make soak PART=full")
-	}
 	for _, masters := range []int{1, 3} {
 		t.Run(fmt.Sprint("masters=", masters), func(t *testing.T) {
 			c := begin(t, fullLab, shape{Masters: masters, Nodes: 1, EtcdArgs: etcdQuota(48)})

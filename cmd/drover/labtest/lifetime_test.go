@@ -24,9 +24,6 @@ const (
 // All leaf certificates last 12 minutes. The cluster serves for 40 minutes without drover, and without a failed request.
 func TestCertificatesOutlastTheirLifetime(t *testing.T) {
 	suite.Need(t)
-	if !labkit.Soak() {
-		t.Skip("it takes 45 minutes: `make soak PART=certificates`")
-	}
 	c := begin(t, threeLab, shape{Masters: 3, Nodes: 1, Routers: 1, CertificateLifetime: shortLifetime.String()})
 	c.bootstrap(t)
 	began, units := time.Now(), c.invocations(t)

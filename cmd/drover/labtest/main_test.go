@@ -45,7 +45,6 @@ var suite = labkit.Suite{
 	Name:     "drover-clustertest",
 	StateDir: stateDir,
 	Binaries: []string{"DROVER_LAB", "DROVER"},
-	Turns:    turns,
 	Labs: []labkit.Lab{
 		oneLab.Lab, threeLab.Lab, killLab.Lab, benchLab.Lab, manualLab.Lab, kubeadmLab.Lab,
 		secretsLab.Lab,

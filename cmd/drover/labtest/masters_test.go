@@ -2,7 +2,6 @@ package labtest
 
 import (
 	"errors"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,8 +17,7 @@ import (
 // One master becomes three, each is replaced, the first as well, and one is left again: the
 // quorum of etcd is read through all the time, clients behind the router and one of the API
 // do not notice, and no kubelet that there is starts again. drover is killed in the middle,
-// and goes on. The tests go on from each other. Without DROVER_SOAK one master is replaced,
-// each day another.
+// and goes on. The tests go on from each other.
 func TestMastersGrowAndAreReplaced(t *testing.T) {
 	machines := shape{Masters: 3, Nodes: 2, Routers: 1}
 	c := begin(t, mastersLab, machines)
@@ -30,15 +28,8 @@ func TestMastersGrowAndAreReplaced(t *testing.T) {
 	c.bootstrap(t)
 	c.deploy(t, 6, 4)
 	before := c.known(t)
-	drawn := rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 6)).IntN(3)
-	wanted := func(n int) bool { return n == drawn || labkit.Soak() }
 	replaced := func(n int) func(*testing.T) {
-		return func(t *testing.T) {
-			if !wanted(n) {
-				t.Skipf("it is %s's turn: each with DROVER_SOAK only", c.masters()[drawn])
-			}
-			c.masterIsReplaced(t, c.masters()[n])
-		}
+		return func(t *testing.T) { c.masterIsReplaced(t, c.masters()[n]) }
 	}
 	for _, step := range []struct {
 		name string

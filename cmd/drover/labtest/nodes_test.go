@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // guest is the node that comes and goes, and spare another, which comes once. They are
@@ -21,7 +22,7 @@ const guest, spare = "kube-node-2", "kube-node-3"
 func TestNodesComeAndGo(t *testing.T) {
 	all := shape{Masters: 1, Nodes: 3, Routers: 2, Debian13: []string{guest}}
 	c := begin(t, nodesLab, all)
-	v := &visits{cluster: c, r: rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 6))}
+	v := &visits{cluster: c, r: rand.New(rand.NewPCG(tiertest.Seed(t), 6))}
 	all.KnownHosts = c.knownAtAddresses(t, guest, spare)
 	v.both, v.elsewhere, v.full, v.alone = all, all, all, all
 	v.both.At = map[string]string{guest: c.address(spare), spare: c.address(guest)}
@@ -38,25 +39,19 @@ func TestNodesComeAndGo(t *testing.T) {
 	for _, step := range []struct {
 		name string
 		do   func(t *testing.T)
-		turn int // 0 is in every run, else it is in every second
 	}{
-		{"nobody notices", v.unnoticed, 0},
-		{"what fits is placed", v.fits, 1},
-		{"refusals", v.refused, 1},
-		{"a dead one goes", v.deadGoes, 2},
-		{"it is powered on again", v.deadComesBack, 2},
-		{"it comes anew", v.comesAnew, 2},
-		{"it dies and a new one takes its place", v.deadReplaced, 1},
-		{"one that the inventory lacks goes", v.unnamedGoes, 0},
-		{"what fits without it is placed", v.fitsStill, 0},
-		{"again and again", v.again, 0},
+		{"nobody notices", v.unnoticed},
+		{"what fits is placed", v.fits},
+		{"refusals", v.refused},
+		{"a dead one goes", v.deadGoes},
+		{"it is powered on again", v.deadComesBack},
+		{"it comes anew", v.comesAnew},
+		{"it dies and a new one takes its place", v.deadReplaced},
+		{"one that the inventory lacks goes", v.unnamedGoes},
+		{"what fits without it is placed", v.fits},
+		{"again and again", v.again},
 	} {
-		if !t.Run(step.name, func(t *testing.T) {
-			if step.turn > 0 {
-				turns.Step(t, step.turn-1, 2)
-			}
-			step.do(t)
-		}) {
+		if !t.Run(step.name, step.do) {
 			t.FailNow()
 		}
 	}
@@ -220,20 +215,9 @@ func (v *visits) unnamedGoes(t *testing.T) {
 
 func (v *visits) fits(t *testing.T) { v.roomIsWhatIsPlaced(t, v.r) }
 
-// fitsStill is fits once more, without the guest.
-func (v *visits) fitsStill(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it was so with the guest; without it with DROVER_SOAK only")
-	}
-	v.fits(t)
-}
-
 // again: as often as it comes and goes, and wherever drover is killed, all is as before
 // the first time.
 func (v *visits) again(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("the steps before were twice; ten times with DROVER_SOAK only")
-	}
 	for n := range 10 {
 		v.set(t, v.full)
 		v.killedOnTheWay(t, 70, "node", "add", guest, "--auto-approve")

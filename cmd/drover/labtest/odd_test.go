@@ -2,11 +2,9 @@ package labtest
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,11 +15,32 @@ import (
 // One odd thing is a finding of that thing: it is told, with what to do about it, and all
 // else goes on. Each step begins with a cluster that is right, and ends with one.
 func TestOneOddThing(t *testing.T) {
-	password := filepath.Join(t.TempDir(), "bgp")
+	c := sharedOdd(t)
+	for _, step := range oddThings {
+		if !t.Run(step.name, func(t *testing.T) { step.do(c, t) }) {
+			t.FailNow()
+		}
+	}
+}
+
+// sharedOdd is the cluster of the tests that disturb one thing at a time and mend it: one master, two nodes, and two
+// BIG-IPs with a password. It is made anew after a test has failed.
+func sharedOdd(t *testing.T) *cluster {
+	t.Helper()
+	suite.Need(t)
+	t.Cleanup(func() {
+		if c := running(truthLab); c != nil && t.Failed() {
+			c.booted = 0
+		}
+	})
+	if c := running(truthLab); c != nil && c.booted > 0 {
+		return c
+	}
+	password := filepath.Join(labkit.WorkDir(), "odd.bgp")
 	if err := os.WriteFile(password, []byte(bgpSecret), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := begin(t, oddLab, shape{Masters: 1, Nodes: 2, Routers: 1, BGPPassword: password})
+	c := begin(t, truthLab, shape{Masters: 1, Nodes: 2, Routers: 2, BGPPassword: password})
 	// A proxy that the hosts give all services is none of the cluster's.
 	for _, h := range c.hosts() {
 		c.ssh(t, h, `mkdir -p /etc/systemd/system.conf.d
@@ -29,21 +48,8 @@ printf '[Manager]\nDefaultEnvironment=HTTP_PROXY=http://127.0.0.1:1 HTTPS_PROXY=
 systemctl daemon-reexec`)
 	}
 	c.bootstrap(t)
-	drawn := rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 0)).Perm(len(oddThings))[:oddThingsARun]
-	for i, step := range oddThings {
-		if !t.Run(step.name, func(t *testing.T) {
-			if !labkit.Soak() && !slices.Contains(drawn, i) {
-				t.Skip("not drawn by this seed")
-			}
-			step.do(c, t)
-		}) {
-			t.FailNow()
-		}
-	}
+	return c
 }
-
-// oddThingsARun is how many of them one run tries; a soak tries all.
-const oddThingsARun = 6
 
 var oddThings = []struct {
 	name string

@@ -14,9 +14,6 @@ import (
 // hosts have.
 func TestPackageOnMachines(t *testing.T) {
 	suite.Need(t)
-	if !labkit.Soak() {
-		t.Skip("it compiles a release: a part of `make soak`")
-	}
 	dir, checkout := t.TempDir(), filepath.Dir(filepath.Dir(os.Getenv("DROVER"))) // of which that is bin/drover
 	if r := labkit.Run(t, "", filepath.Join(checkout, ".ci/release"), dir, runtime.GOARCH, "deb"); r.Code != 0 {
 		t.Fatal(r)

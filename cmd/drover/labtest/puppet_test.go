@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // last is the node that comes later, and again and again.
@@ -24,7 +25,7 @@ func TestPuppet(t *testing.T) {
 	full := p.shape
 	without := full
 	without.Missing = []string{last}
-	r := rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 8))
+	r := rand.New(rand.NewPCG(tiertest.Seed(t), 8))
 	p.set(t, without)
 	for _, step := range []struct {
 		name string
@@ -38,10 +39,10 @@ func TestPuppet(t *testing.T) {
 		{"what Puppet manages", p.managed},
 		{"a third node", func(t *testing.T) { p.third(t, full) }},
 		{"fragments that are gone", p.fragmentsGone},
-		{"timeouts", func(t *testing.T) { turns.Step(t, 0, 4); p.timeouts(t, r) }},
-		{"the agent is terminated", func(t *testing.T) { turns.Step(t, 1, 4); p.agentTerminated(t) }},
-		{"nobody reads", func(t *testing.T) { turns.Step(t, 2, 4); p.nobodyReads(t) }},
-		{"ten at once", func(t *testing.T) { turns.Step(t, 3, 4); p.tenAtOnce(t) }},
+		{"timeouts", func(t *testing.T) { p.timeouts(t, r) }},
+		{"the agent is terminated", p.agentTerminated},
+		{"nobody reads", p.nobodyReads},
+		{"ten at once", p.tenAtOnce},
 		{"five hundred nodes", p.fiveHundred},
 	} {
 		if !t.Run(step.name, step.do) {
@@ -103,16 +104,10 @@ func (p *puppetry) bootstrapped(t *testing.T) {
 	p.inSync(t)
 }
 
-// againInTime: with nothing to do, the module costs little more than a catalog without it. Only the
-// soak, which has a quiet machine, looks at the clock.
+// againInTime: with nothing to do, the module costs little more than a catalog without it.
 func (p *puppetry) againInTime(t *testing.T) {
 	const most = 5 * time.Second
 	before := p.allTraces(t)
-	if !labkit.Soak() {
-		p.expect(t, admin, []int{unchanged})
-		expectMoved(t, before, p.allTraces(t), touched{})
-		return
-	}
 	fastest := func(site string) time.Duration {
 		p.site(t, site)
 		best := time.Hour
@@ -241,11 +236,7 @@ func (p *puppetry) finished(t *testing.T) {
 
 // timeouts: Puppet's own timeout hits drover at any moment, and Puppet tells drover alone.
 func (p *puppetry) timeouts(t *testing.T, r *rand.Rand) {
-	count := 1
-	if labkit.Soak() {
-		count = 20
-	}
-	for range count {
+	for range 20 {
 		p.toDo(t)
 		seconds := 3 + r.IntN(15)
 		p.put(t, "/root/timeout.pp", 0o644, fmt.Sprintf(`exec { 'drover apply':

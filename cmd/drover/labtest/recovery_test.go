@@ -24,9 +24,6 @@ import (
 // Two of three masters are lost, come back, and are replaced; then all three are lost. Clients behind both routers do
 // not notice, and the commands of Puppet's exec run every minute. The steps go on from each other.
 func TestRecovery(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("only with DROVER_SOAK: it takes over ten minutes")
-	}
 	c := begin(t, recoveryLab, shape{Masters: 3, Nodes: 2, Routers: 2})
 	c.bootstrap(t)
 	c.deploy(t, 4, 2)

@@ -5,16 +5,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 )
 
 // Nodes that have no BGP session with each other learn each other's pods from the route reflector: in a new
 // cluster, and in one that had a mesh before.
 func TestRouteReflectors(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it needs a cluster of its own: make soak PART=others")
-	}
 	reflected := shape{Masters: 1, Nodes: 2, Routers: 1, Reflector: "kube-master-1"}
 	c := begin(t, oddLab, reflected)
 	c.bootstrap(t)

@@ -22,11 +22,8 @@ import (
 // else.
 func (c *cluster) roomIsWhatIsPlaced(t *testing.T, r *rand.Rand) {
 	t.Helper()
-	sets, orders := 1, []int{0, 1 + r.IntN(2)} // the first is the worst
-	if labkit.Soak() {
-		sets, orders = 15, []int{0, 1, 2} // each with a node and without it
-	}
-	for range sets {
+	orders := []int{0, 1, 2} // the first is the worst
+	for range 15 {
 		free := c.identicalFit(t, 100+10*r.IntN(50))
 		c.mixedFit(t, r, free, orders)
 	}

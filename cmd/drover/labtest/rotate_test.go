@@ -23,9 +23,6 @@ import (
 
 // Each rotation runs under load until it waits, and then with --now to its end. Puppet's commands run all the time.
 func TestKeysAreRotated(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it restarts the control plane nine times: make soak PART=rotate")
-	}
 	c := begin(t, threeLab, shape{Masters: 3, Nodes: 1, Routers: 1})
 	c.bootstrap(t)
 	c.deploy(t, 2, 1)

@@ -16,9 +16,6 @@ const newcomer = "kube-node-2"
 
 // When drover says that it is done with a node, clients and kubectl are served by it.
 func TestNodeServesWhenDone(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it waits out a node that forwards nothing: set DROVER_SOAK")
-	}
 	all := shape{Masters: 1, Nodes: 2, Routers: 1}
 	c := begin(t, servesLab, all)
 	first := all

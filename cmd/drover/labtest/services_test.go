@@ -17,34 +17,39 @@ import (
 
 // A Service of type LoadBalancer is served by each BIG-IP, follows its pods, and leaves nothing behind.
 func TestServicesOnBigIPs(t *testing.T) {
-	c := begin(t, servicesLab, shape{Masters: 1, Nodes: 1, Routers: 2, Services: independent()})
-	for _, router := range c.routers() {
-		c.manage(t, router, http.MethodPost, "pool", fmt.Sprintf(`{"name": "of-others", "partition": %q}`, labkit.Partition))
-	}
+	c := beginServices(t, 1)
 	c.bootstrap(t)
 	steps := []struct {
 		name string
-		soak bool
 		run  func(*testing.T)
 	}{
-		{"kubectl expose", false, c.exposed},
-		{"UDP", false, c.datagramsAnswered},
-		{"a rolling deployment", false, func(t *testing.T) { c.losesNoRequest(t, (*asking).run, c.rolledOut("rollout restart deployment/web")) }},
-		{"HTTPS and a WebSocket", false, c.tlsPassesThrough},
-		{"drover shows them", false, c.servicesShown},
-		{"restarts", true, func(t *testing.T) { c.losesNoRequest(t, (*asking).run, c.restartsWriteNothing) }},
-		{"mistakes in the inventory", true, c.servicesOutlastMistakes},
-		{"a Service without address", true, c.unservedIsNamed},
-		{"a BIG-IP that the controller cannot reach", true, c.unusableIsNamed},
-		{"deleting them", false, c.servicesDeleted},
-		{"reset", false, c.resetEmptiesBigIPs},
+		{"kubectl expose", c.exposed},
+		{"UDP", c.datagramsAnswered},
+		{"a rolling deployment", func(t *testing.T) { c.losesNoRequest(t, (*asking).run, c.rolledOut("rollout restart deployment/web")) }},
+		{"HTTPS and a WebSocket", c.tlsPassesThrough},
+		{"drover shows them", c.servicesShown},
+		{"restarts", func(t *testing.T) { c.losesNoRequest(t, (*asking).run, c.restartsWriteNothing) }},
+		{"mistakes in the inventory", c.servicesOutlastMistakes},
+		{"a Service without address", c.unservedIsNamed},
+		{"a BIG-IP that the controller cannot reach", c.unusableIsNamed},
+		{"deleting them", c.servicesDeleted},
+		{"reset", c.resetEmptiesBigIPs},
 	}
 	for _, s := range steps {
-		if (!s.soak || labkit.Soak()) && !t.Run(s.name, s.run) {
+		if !t.Run(s.name, s.run) {
 			c.explainFailure(t)
 			t.FailNow()
 		}
 	}
+}
+
+// beginServices makes the machines of one master, some nodes, and two routers whose partitions have a pool of others.
+func beginServices(t *testing.T, nodes int) *cluster {
+	c := begin(t, servicesLab, shape{Masters: 1, Nodes: nodes, Routers: 2, Services: independent()})
+	for _, router := range c.routers() {
+		c.manage(t, router, http.MethodPost, "pool", fmt.Sprintf(`{"name": "of-others", "partition": %q}`, labkit.Partition))
+	}
+	return c
 }
 
 // independent returns the services blocks of two routers that are no pair.

@@ -16,9 +16,7 @@ import (
 // Clients behind two BIG-IPs ask as fast as they are answered, and none fails, whatever is done to the pods, the
 // hosts, the controller and the management API. Only a node that dies costs requests, for five seconds at most.
 func TestServicesLoseNoRequest(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it takes ten minutes: make soak PART=requests")
-	}
+	suite.Need(t)
 	newer := compile(t, "-ldflags=-s -w -X github.com/droverctl/drover/cmd/internal/cli.releaseVersion="+newerVersion, "github.com/droverctl/drover/cmd/drover")
 	c := begin(t, threeLab, shape{Masters: 3, Nodes: 2, Routers: 2, Services: independent()})
 	c.bootstrap(t)

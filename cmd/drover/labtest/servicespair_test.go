@@ -15,9 +15,6 @@ import (
 // Of a pair, the active unit is written to and the other is synced, before a failover and after it. Then the
 // members become nodes.
 func TestServicesOnAPair(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it needs a cluster of its own: make soak PART=services")
-	}
 	urls := fmt.Sprintf(`urls = ["https://%s", "https://%s"]`, servicesLab.address("f5-a"), servicesLab.address("f5-b"))
 	paired := func(more ...string) shape {
 		return shape{Masters: 1, Nodes: 1, Routers: 2, Services: map[string]string{"f5-a": labkit.Services("203.0.113.10-203.0.113.19", append(more, urls)...)}}

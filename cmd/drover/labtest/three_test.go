@@ -22,10 +22,10 @@ func TestThreeMastersTwoNodes(t *testing.T) {
 		{"bootstrap", func(t *testing.T) { c.bootstrap(t); c.works(t) }},
 		{"apply again", c.applyAgain},
 		{"fragments that are missing", c.fragmentsKept},
-		{"a flag of the API servers", func(t *testing.T) { turns.Step(t, 0, 2); c.apiServersRestartUnseen(t) }},
-		{"an upgrade", func(t *testing.T) { turns.Step(t, 1, 2); c.upgrades(t, nil) }},
-		{"a master that goes off", func(t *testing.T) { turns.Step(t, 1, 2); c.masterOff(t) }},
-		{"two masters that go off", func(t *testing.T) { turns.Step(t, 0, 2); c.quorumLost(t) }},
+		{"a flag of the API servers", c.apiServersRestartUnseen},
+		{"an upgrade", func(t *testing.T) { c.upgrades(t, nil) }},
+		{"a master that goes off", c.masterOff},
+		{"two masters that go off", c.quorumLost},
 	}
 	for _, step := range steps {
 		if !t.Run(step.name, step.do) {

@@ -12,15 +12,15 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // Whatever a client behind a BIG-IP or kubectl notices, check names, and the fix that it prints ends it. What nobody
 // notices yet is named as such, and what is harmless is not named.
 func TestCheckKnowsWhatUsersKnow(t *testing.T) {
-	c := begin(t, truthLab, shape{Masters: 1, Nodes: 2, Routers: 2})
-	c.bootstrap(t)
+	c := sharedOdd(t)
 	c.serve(t)
-	draw := rand.New(rand.NewPCG(uint64(labkit.Seed(t)), 21))
+	draw := rand.New(rand.NewPCG(tiertest.Seed(t), 21))
 	scenes := c.scenes(t)
 	s := scenes[draw.IntN(len(scenes))]
 	labkit.Await(t, time.Minute, "all to be well", func() error { return s.allWell(t) })
@@ -41,11 +41,7 @@ func TestCheckKnowsWhatUsersKnow(t *testing.T) {
 		}
 	}) // they stay, so that the disturbances are found among them
 
-	order := draw.Perm(len(s.disturbances()))
-	if !labkit.Soak() {
-		order = order[:6]
-	}
-	for _, i := range order {
+	for _, i := range draw.Perm(len(s.disturbances())) {
 		s := scenes[draw.IntN(len(scenes))]
 		d := s.disturbances()[i]
 		if !t.Run(d.name, func(t *testing.T) { s.endure(t, d) }) && c.drover(t, "check").Code != 0 {

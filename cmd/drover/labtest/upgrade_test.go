@@ -23,9 +23,6 @@ import (
 
 // The upgrade of TestThreeMastersTwoNodes, but to releases that are compiled from their own source.
 func TestUpgradeToNextPatchRelease(t *testing.T) {
-	if !labkit.Soak() {
-		t.Skip("it compiles a second Kubernetes: make soak PART=upgrade")
-	}
 	suite.Need(t)
 	compiled := compiledSets(t, "next-etcd", "next-kubernetes")
 	c := begin(t, threeLab, shape{Masters: 3, Nodes: 2, Routers: 2})

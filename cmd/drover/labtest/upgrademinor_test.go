@@ -13,7 +13,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 	"github.com/droverctl/drover/inventory"
 )
 
@@ -29,9 +28,6 @@ func minorSets() []string { return []string{"minor-kubernetes", "minor-etcd", "m
 // earlier makes a cluster with the versions that the proven upgrades begin at, and a mirror that has the later ones too.
 func earlier(t *testing.T, s shape, change func(*shape)) *cluster {
 	t.Helper()
-	if !labkit.Soak() {
-		t.Skip("it compiles other minor versions: make soak PART=minor, and PART=minor-killed")
-	}
 	suite.Need(t)
 	compiled := compiledSets(t, minorSets()...)
 	c := begin(t, threeLab, s)

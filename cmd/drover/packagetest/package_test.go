@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 const sources = "../../../.ci"
@@ -27,14 +29,10 @@ func run(t *testing.T, program string, args ...string) string {
 // build makes the package for this machine's architecture.
 func build(t *testing.T) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("it compiles drover and nfpm")
-	}
-	if _, err := exec.LookPath("dpkg-deb"); err != nil || runtime.GOOS != "linux" {
-		t.Skip("this is no Debian machine")
-	}
+	tiertest.Program(t, "dpkg-deb")
+	tiertest.Program(t, "git")
 	if err := exec.CommandContext(t.Context(), "git", "rev-parse", "HEAD").Run(); err != nil {
-		t.Skip("this is no Git checkout: a package is made of a commit")
+		t.Fatal("this is no Git checkout: a package is made of a commit")
 	}
 	// The go command keeps the result of a test until a file changes that the test itself looked at.
 	for _, pattern := range []string{"release", "packages/*"} {
@@ -55,17 +53,14 @@ func build(t *testing.T) string {
 }
 
 func TestPackage(t *testing.T) {
+	tiertest.Soak(t) // it compiles drover and nfpm
 	deb := build(t)
 	t.Run("lintian", func(t *testing.T) {
-		if _, err := exec.LookPath("lintian"); err != nil {
-			t.Skip("lintian is not installed: `.ci/tools` installs it on Debian")
-		}
+		tiertest.Program(t, "lintian")
 		run(t, "lintian", "--no-cfg", "--fail-on", "error", deb)
 	})
 	t.Run("install and purge", func(t *testing.T) {
-		if os.Getuid() != 0 {
-			t.Skip("dpkg installs as root only")
-		}
+		tiertest.Root(t)
 		root := t.TempDir()
 		database := filepath.Join(root, "var/lib/dpkg")
 		for _, dir := range []string{"info", "updates"} {

@@ -69,7 +69,7 @@ func wrongImports(p pkg) []string {
 	for _, path := range p.Imports {
 		ours, isOurs := strings.CutPrefix(path, module)
 		bad := isOurs && !allowed(p.name(), ours)
-		if within(p.name(), pure...) && (path == "net" || path == "net/http" || path == "os/exec") {
+		if within(p.name(), pure...) && p.name() != "inventory/tiertest" && (path == "net" || path == "net/http" || path == "os/exec") {
 			bad = true
 		}
 		for _, r := range reserved {

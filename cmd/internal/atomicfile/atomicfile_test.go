@@ -6,15 +6,21 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 func TestWriteKeepsLinkOwnerAndGroup(t *testing.T) {
+	keepsLinkOwnerAndGroup(t, os.Geteuid(), os.Getegid())
+	t.Run("root's file, shared with a team", func(t *testing.T) {
+		tiertest.Root(t)
+		keepsLinkOwnerAndGroup(t, 0, 4711)
+	})
+}
+
+func keepsLinkOwnerAndGroup(t *testing.T, uid, gid int) {
 	dir := t.TempDir()
 	file, link := filepath.Join(dir, "file"), filepath.Join(dir, "link")
-	uid, gid := os.Geteuid(), os.Getegid()
-	if uid == 0 {
-		gid = 4711 // root's own file, shared with a team
-	}
 	if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Chown(file, uid, gid), os.Symlink("file", link)); err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
@@ -23,8 +24,8 @@ const keyPhrase = "open sesame"
 func encryptedKey(t *testing.T) (file string, public ssh.PublicKey) {
 	t.Helper()
 	file = filepath.Join(t.TempDir(), "id")
-	if text, err := exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-a", "1", "-N", keyPhrase, "-f", file).CombinedOutput(); err != nil {
-		t.Skipf("needs ssh-keygen (apt-get install openssh-client): %v %s", err, text)
+	if text, err := exec.Command(tiertest.Program(t, "ssh-keygen"), "-q", "-t", "ed25519", "-a", "1", "-N", keyPhrase, "-f", file).CombinedOutput(); err != nil {
+		t.Fatalf("ssh-keygen: %v %s", err, text)
 	}
 	text, err := os.ReadFile(file + ".pub")
 	if err != nil {
@@ -73,9 +74,7 @@ func (x terminal) shows(what string) (all string) {
 // onTerminal runs a command on a terminal, and shows its exit code there.
 func onTerminal(t *testing.T, c *exec.Cmd) terminal {
 	t.Helper()
-	if _, err := exec.LookPath("tmux"); err != nil {
-		t.Skip("there is no tmux")
-	}
+	tiertest.Program(t, "tmux")
 	dir := t.TempDir()
 	x := terminal{t, filepath.Join(dir, "tmux"), filepath.Join(dir, "tmux.conf")}
 	if err := os.WriteFile(x.conf, []byte("set-option -g status off\n"), 0o600); err != nil {

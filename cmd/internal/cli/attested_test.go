@@ -20,7 +20,7 @@ import (
 // for those that it can be asked about.
 func TestHostKeysFromPuppetDB(t *testing.T) {
 	pdb := puppetdbtest.Serve(t)
-	f := newFleet(t, 3, hosttest.Config{}, "", fmt.Sprintf(`
+	f := newFleet(t, 3, hosttest.Config{}, rootUser, fmt.Sprintf(`
 puppetdb {
   url       = %q
   cert      = %q

@@ -5,13 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // On a terminal, headings of a page are bold, unless somebody wants no colors.
 func TestPagesOnATerminal(t *testing.T) {
-	if _, err := exec.LookPath("tmux"); err != nil {
-		t.Skip("there is no tmux")
-	}
+	tiertest.Program(t, "tmux")
 	const heading = "When something is wrong"
 	for env, bold := range map[string]bool{"NO_COLOR=": true, "NO_COLOR=1": false} {
 		c := exec.Command(filepath.Join(build(t), "drover"), "help", "trouble")

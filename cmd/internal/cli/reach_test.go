@@ -23,7 +23,7 @@ func TestPortsBetweenHosts(t *testing.T) {
 			return nil, errors.New("connect failed: No route to host")
 		}
 		return reached(ctx, addr)
-	}}, "", "")
+	}}, rootUser, "")
 	run := func(args ...string) (int, string) {
 		c := f.drover(t, args...)
 		out, _ := c.CombinedOutput()
@@ -64,7 +64,7 @@ func TestPortsBetweenHosts(t *testing.T) {
 
 // Where sshd forbids forwarding it is said that nothing is known, and a master is of no use.
 func TestPortsThatCannotBeTried(t *testing.T) {
-	f := newFleet(t, 2, hosttest.Config{NoForwarding: true}, "", "")
+	f := newFleet(t, 2, hosttest.Config{NoForwarding: true}, rootUser, "")
 	c := f.drover(t, "preflight")
 	out, _ := c.CombinedOutput()
 	for _, want := range []string{"WARN  port-unreachable  kube-master-1, kube-node-1\n      its connections to other hosts", "FAIL  port-unreachable  kube-master-1\n      its sshd forbids TCP forwarding"} {

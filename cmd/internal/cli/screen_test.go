@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
@@ -87,14 +88,9 @@ var (
 // What an operator sees: one board that is redrawn in its place, no wider and no
 // higher than the screen, whatever the fleet; and a summary at the end.
 func TestTheTerminalViewIsReadable(t *testing.T) {
-	if _, err := exec.LookPath("tmux"); err != nil {
-		t.Skip("there is no tmux")
-	}
+	tiertest.Program(t, "tmux")
 	for _, test := range []struct{ hosts, width, height int }{{5, 80, 24}, {5, 200, 50}, {200, 80, 24}, {200, 200, 50}} {
 		t.Run(fmt.Sprintf("%d hosts at %d columns", test.hosts, test.width), func(t *testing.T) {
-			if test.hosts > 100 && testing.Short() {
-				t.Skip("200 hosts take half a minute")
-			}
 			f := newFleet(t, test.hosts, hosttest.Config{}, rootUser, "")
 			f.slowly()
 			c := f.drover(t, "apply", "--auto-approve")
@@ -158,9 +154,7 @@ func TestTheTerminalViewIsReadable(t *testing.T) {
 // Where the operator wants no colors there are none, and where a terminal cannot
 // be drawn on there are plain lines; off a terminal there is never an escape code.
 func TestTerminalsThatWantLess(t *testing.T) {
-	if _, err := exec.LookPath("tmux"); err != nil {
-		t.Skip("there is no tmux")
-	}
+	tiertest.Program(t, "tmux")
 	for _, test := range []struct {
 		name, env   string
 		live, color bool
@@ -197,9 +191,6 @@ func TestTerminalsThatWantLess(t *testing.T) {
 // also those that no look at the screen would have been quick enough for.
 func recordRaw(t *testing.T, c *exec.Cmd) (written string) {
 	t.Helper()
-	if _, err := exec.LookPath("script"); err != nil {
-		t.Skip("there is no script(1)")
-	}
 	raw := filepath.Join(t.TempDir(), "raw")
 	var line strings.Builder
 	for _, word := range c.Args {

@@ -115,6 +115,7 @@ bigip "f5-a" {
 // Whatever is asked of drover on hosts that do as they are told: no secret is in a
 // command, in a file that others may read, in anything told or kept.
 func TestNoSecretLeavesItsWay(t *testing.T) {
+	t.Parallel() // it waits for two minutes
 	password := filepath.Join(t.TempDir(), "sudo.secret")
 	if err := os.WriteFile(password, []byte(sudoSecret), 0o600); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/report"
 )
@@ -105,17 +106,19 @@ func TestDir(t *testing.T) {
 		{"/state", "/home/ops"}:   "/state/drover/runs",
 		{"state", "/home/ops"}:    "/home/ops/.local/state/drover/runs",
 		{"", "/home/ops"}:         "/home/ops/.local/state/drover/runs",
-		{"", ""}:                  "/var/log/drover",
 		{"/var/lib/state/s1", ""}: "/var/lib/state/s1/drover/runs",
 	} {
-		if os.Geteuid() != 0 && want == "/var/log/drover" {
-			continue
-		}
 		got, err := Dir(func(name string) string { return map[string]string{"XDG_STATE_HOME": env[0], "HOME": env[1]}[name] })
 		if err != nil || got != want {
 			t.Errorf("%q: %s, %v, want %s", env, got, err, want)
 		}
 	}
+	t.Run("root without a home", func(t *testing.T) {
+		tiertest.Root(t)
+		if got, err := Dir(func(string) string { return "" }); err != nil || got != "/var/log/drover" {
+			t.Errorf("%s, %v, want /var/log/drover", got, err)
+		}
+	})
 }
 
 // Old logs of the same command go; other commands' and other people's files stay.
@@ -175,7 +178,7 @@ func TestNoLog(t *testing.T) {
 func TestALogThatCannotBeWrittenIsGivenUp(t *testing.T) {
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	o := options(t, "")
 	var told []error

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // browser is a real one, which is spoken to through pipes: it listens nowhere.
@@ -42,9 +44,7 @@ const limitOfBrowser = 3 * time.Minute
 
 func startBrowser(t *testing.T) *browser {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a real browser: not with -short")
-	}
+	tiertest.Real(t)
 	path := ""
 	for _, name := range []string{"chromium-headless-shell", "chromium", "google-chrome"} {
 		if found, err := exec.LookPath(name); err == nil {
@@ -53,7 +53,7 @@ func startBrowser(t *testing.T) *browser {
 		}
 	}
 	if path == "" {
-		t.Skip("no browser is installed: Debian has one in chromium-headless-shell, which .ci/tools installs as root")
+		t.Fatal("no browser is installed: Debian has one in chromium-headless-shell, which .ci/tools installs as root")
 	}
 	inR, inW, err := os.Pipe()
 	if err != nil {

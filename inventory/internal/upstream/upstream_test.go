@@ -23,36 +23,36 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/manifests/goldentest"
 )
 
 var update = flag.Bool("update", false, "write the flags that the programs have")
 
-// These tests compare the data of this package with the programs that the lab has built. They are
-// skipped without them.
+// These tests compare the data of this package with the programs that the lab has built.
 
-// built returns the directories with a program: that of the default version first, then those of other minor versions
-// that the lab has built.
-func built(t *testing.T, name string) (dirs []string) {
+// built returns the paths of a program: that of the default version and, in the soak, that of the other minor version.
+func built(t *testing.T, name string) []string {
 	t.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Skip(err)
+	paths := []string{binary(t, name)}
+	if tiertest.IsSoak() {
+		paths = append(paths, tiertest.Component(t, "minor-"+setOf(name), name))
 	}
-	for _, prefix := range []string{"", "minor-"} {
-		for _, place := range []string{"etcd-*/bin", "kubernetes-*/files/dl.k8s.io/release/v*/bin/linux/*"} {
-			if found, _ := filepath.Glob(filepath.Join(cache, "drover-lab/components", prefix+place, name)); len(found) > 0 {
-				dirs = append(dirs, filepath.Dir(found[len(found)-1]))
-			}
-		}
-		if len(dirs) == 0 {
-			t.Skipf("the lab has built no %s", name)
-		}
-	}
-	return dirs
+	return paths
 }
 
-func binary(t *testing.T, name string) string { return filepath.Join(built(t, name)[0], name) }
+func binary(t *testing.T, name string) string {
+	t.Helper()
+	return tiertest.Component(t, setOf(name), name)
+}
+
+// setOf returns the lab's default set that has a program.
+func setOf(name string) string {
+	if name == "etcd" {
+		return "etcd"
+	}
+	return "kubernetes"
+}
 
 // run returns the output of a program, which must end by itself.
 func run(t *testing.T, argv ...string) string {
@@ -89,8 +89,7 @@ func TestFlags(t *testing.T) {
 	for name, argv := range ends(t.TempDir()) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for _, dir := range built(t, name) {
-				bin := filepath.Join(dir, name)
+			for _, bin := range built(t, name) {
 				compare(t, name, bin, 40, matches(printed, run(t, append([]string{bin, "--v=1"}, argv...)...)))
 			}
 		})
@@ -99,8 +98,7 @@ func TestFlags(t *testing.T) {
 	// (etcdmain/config.go). All stay as long as etcd accepts them.
 	t.Run("etcd", func(t *testing.T) {
 		t.Parallel()
-		for _, dir := range built(t, "etcd") {
-			bin := filepath.Join(dir, "etcd")
+		for _, bin := range built(t, "etcd") {
 			help := run(t, bin, "--help")
 			all := slices.Concat(matches(helped, help), Find("etcd", "3.6.0").Flags, []string{"no-such-flag"})
 			slices.Sort(all)
@@ -115,12 +113,9 @@ func TestFlags(t *testing.T) {
 
 // Only a running API server lists all feature gates and API versions: --help leaves out the gates that are stable.
 func TestListsOfTheAPIServer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts an API server")
-	}
+	tiertest.Real(t)
 	t.Parallel()
-	for _, dir := range built(t, "kube-apiserver") {
-		bin := filepath.Join(dir, "kube-apiserver")
+	for _, bin := range built(t, "kube-apiserver") {
 		plugins := regexp.MustCompile(`--enable-admission-plugins .*list of admission plugins: ([^.]*)\.`).FindStringSubmatch(run(t, bin, "--help"))
 		if plugins == nil {
 			t.Fatal("--help lists no admission plugins")
@@ -269,7 +264,7 @@ func reads(t *testing.T, program, line string) string {
 	}
 	says := run(t, append([]string{bin, "--config=" + file}, ends(dir)[program]...)...)
 	if strings.Contains(says, "fsnotify watcher init: too many open files") {
-		t.Skip("this machine has no inotify instance left, which kube-proxy needs to read a file")
+		t.Fatal("this machine has no inotify instance left, which kube-proxy needs to read a file")
 	}
 	return says
 }

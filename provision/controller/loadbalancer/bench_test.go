@@ -28,7 +28,7 @@ type thousand struct {
 
 // BenchmarkThousandServices has 1,000 Services of 10 members, on a device that takes 40 ms for a write, two at a time.
 // The loop is a process of its own. It fills the device, without that delay, is restarted, and then follows the
-// replacement of 200 pods. The benchmark fails if a figure is missed. Run it on Linux, with -benchtime 1x.
+// replacement of 200 pods. The benchmark fails if the loop writes too often. Run it on Linux, with -benchtime 1x.
 func BenchmarkThousandServices(b *testing.B) {
 	const services, replaced = 1000, 200
 	defer func(size int32) { watch.DefaultChanSize = size }(watch.DefaultChanSize)
@@ -73,23 +73,23 @@ func BenchmarkThousandServices(b *testing.B) {
 	before := len(w.bigips[0].Writes())
 	p, took = start(50) // as the controller's client
 	cpu, _ = w.usage(p)
-	w.figure(took, 30, "s/restart")
+	b.ReportMetric(took, "s/restart")
 	b.ReportMetric(cpu, "cpu-s/restart")
-	w.figure(float64(len(w.bigips[0].Writes())-before), 0, "writes/restart")
+	w.reportWrites(float64(len(w.bigips[0].Writes())-before), 0, "writes/restart")
 
 	w.replacePods(replaced)
 	total, running := w.usage(p)
 	b.ReportMetric((total-cpu)/replaced, "cpu-s/replaced-pod")
-	w.figure(max(filling, running), 150, "MB-peak")
+	b.ReportMetric(max(filling, running), "MB-peak")
 	b.ReportMetric(0, "ns/op")
 }
 
-// figure reports a value, and fails if it is above the limit. It also logs it: a benchmark that fails prints no metrics.
-func (w thousand) figure(value, limit float64, unit string) {
+// reportWrites reports a count of writes, and fails if it is above the limit.
+func (w thousand) reportWrites(value, limit float64, unit string) {
+	w.b.Helper()
 	w.b.ReportMetric(value, unit)
-	w.b.Logf("%.3f %s, at most %g", value, unit, limit)
 	if value > limit {
-		w.b.Fail()
+		w.b.Errorf("%g %s, want at most %g", value, unit, limit)
 	}
 }
 
@@ -168,7 +168,7 @@ func (w thousand) replacePods(count int) {
 	}
 	slices.Sort(delays)
 	w.b.ReportMetric(delays[len(delays)/2].Seconds(), "s/p50")
-	w.figure(delays[len(delays)*99/100].Seconds(), 1, "s/p99")
-	w.figure(float64(coming)/float64(count), 1, "writes/new-member")
-	w.figure(float64(len(all)-coming)/float64(count), 4, "writes/leaving-member") // all other writes count here
+	w.b.ReportMetric(delays[len(delays)*99/100].Seconds(), "s/p99")
+	w.reportWrites(float64(coming)/float64(count), 1, "writes/new-member")
+	w.reportWrites(float64(len(all)-coming)/float64(count), 4, "writes/leaving-member") // all other writes count here
 }

@@ -6,9 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +14,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/bigiptest"
 )
 
@@ -155,7 +154,7 @@ func (s *stage) recorded() bool {
 
 // TestKilledAtEveryWrite kills the loop's process with SIGKILL at a write, before or after the device has applied it.
 // A new process must bring the device and the Services to where an undisturbed one does, and write nothing else. All
-// writes with DROVER_SOAK, else one in each of three steps, chosen by DROVER_SEED.
+// writes in the soak, else one in each of three steps, chosen by the seed.
 func TestKilledAtEveryWrite(t *testing.T) {
 	steps, s := story(), newStage(t)
 	others := s.bigips[0].Dump()
@@ -190,13 +189,8 @@ func TestKilledAtEveryWrite(t *testing.T) {
 			s.equal("the writes of "+one.name, slices.Sorted(slices.Values(requestsOf(s.changes()[before:]))), slices.Sorted(slices.Values(writes[i])))
 		}
 	}
-	if os.Getenv("DROVER_SOAK") == "" {
-		seed, err := strconv.ParseUint(os.Getenv("DROVER_SEED"), 10, 64)
-		if err != nil {
-			seed = uint64(time.Now().Unix() / 86400)
-		}
-		t.Logf("repeat with DROVER_SEED=%d", seed)
-		r, at := rand.New(rand.NewPCG(seed, 1)), make([]int, len(steps))
+	if !tiertest.IsSoak() {
+		r, at := rand.New(rand.NewPCG(tiertest.Seed(t), 1)), make([]int, len(steps))
 		for _, i := range r.Perm(len(steps))[:3] {
 			at[i] = 1 + r.IntN(len(writes[i]))
 		}

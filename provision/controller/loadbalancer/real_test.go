@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/etcd/etcdtest"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -20,10 +21,7 @@ import (
 
 // TestWithRealAPIServer shows what a fake cannot: the roles, the admission policy, and that the API takes the patches.
 func TestWithRealAPIServer(t *testing.T) {
-	etcd, binary, err := kubetest.Find()
-	if err != nil || testing.Short() {
-		t.Skip("it needs a real kube-apiserver, and no -short: ", err)
-	}
+	etcd, binary := tiertest.Component(t, "etcd", "etcd"), tiertest.Component(t, "kubernetes", "kube-apiserver")
 	server, err := kubetest.Start(t.TempDir(), etcd, binary)
 	if server != nil {
 		t.Cleanup(server.Stop)

@@ -18,6 +18,8 @@ import (
 
 	v3 "github.com/projectcalico/api/pkg/apis/projectcalico/v3"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // Tests the filters with the BIRD that Calico configures, on three hosts and two BIG-IPs on
@@ -90,14 +92,10 @@ func TestWithoutFiltersInBIRD(t *testing.T) {
 func birdBinaries(t *testing.T) (string, string) {
 	t.Helper()
 	t.Parallel()
-	bird, err1 := exec.LookPath("bird")
-	birdc, err2 := exec.LookPath("birdc")
-	if err1 != nil || err2 != nil {
-		t.Skip("needs BIRD 1.6 (Debian package bird)")
-	}
+	bird, birdc := tiertest.Program(t, "bird"), tiertest.Program(t, "birdc")
 	out, _ := exec.Command(bird, "--version").CombinedOutput()
 	if !bytes.Contains(out, []byte("version 1.6")) {
-		t.Skipf("needs BIRD 1.6, as in Calico; this is %s", bytes.TrimSpace(out))
+		t.Fatalf("needs BIRD 1.6, as in Calico; this is %s", bytes.TrimSpace(out))
 	}
 	return bird, birdc
 }

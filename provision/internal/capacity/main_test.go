@@ -2,17 +2,17 @@ package capacity_test
 
 import (
 	"flag"
-	"os"
 	"testing"
 
 	_ "pgregory.net/rapid" // whose flag it is
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
-// What is drawn is clusters, so that a hundred of them take minutes under the race detector:
-// 30 are drawn unless -rapid.checks says otherwise, and 300 with DROVER_SOAK.
+// Each drawn example is a cluster, which is slow. So 30 are drawn, or 300 in the soak, unless -rapid.checks is given.
 func TestMain(m *testing.M) {
 	checks := "30"
-	if os.Getenv("DROVER_SOAK") != "" {
+	if tiertest.IsSoak() {
 		checks = "300"
 	}
 	if err := flag.Set("rapid.checks", checks); err != nil {

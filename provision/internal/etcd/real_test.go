@@ -14,6 +14,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/internal/etcd/etcdtest"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
@@ -32,14 +33,9 @@ type cluster struct {
 // start starts a cluster with the given members.
 func start(t *testing.T, names ...string) *cluster {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("-short leaves out what needs a real etcd")
-	}
-	binary, err := etcdtest.Find("etcd", "etcd")
-	if err != nil {
-		t.Skip(err)
-	}
+	binary := tiertest.Component(t, "etcd", "etcd")
 	cl := &cluster{binary: binary, dir: t.TempDir(), dialled: map[string]int{}}
+	var err error
 	if cl.ca, err = etcdtest.NewCA("test"); err != nil {
 		t.Fatal(err)
 	}

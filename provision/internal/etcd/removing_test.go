@@ -5,12 +5,14 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // After each removal, the members that answer are more than half of the remaining ones. A removal
 // is refused only if they would not be.
 func TestRemovingEachKeepsTheQuorum(t *testing.T) {
-	r := rand.New(rand.NewPCG(20261129, 0))
+	r := rand.New(rand.NewPCG(tiertest.Seed(t), 0))
 	refused, removed := 0, 0
 	for range 20000 {
 		var s Status

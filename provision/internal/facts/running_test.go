@@ -56,7 +56,7 @@ func (m machine) running(t *testing.T, pods netip.Prefix) string {
 	for _, program := range []string{"cat", "find", "grep", "readlink", "timeout", "tr"} {
 		found, err := exec.LookPath(program)
 		if err != nil {
-			t.Skip(err)
+			t.Fatal(err)
 		}
 		m["bin/"+program] = "->" + found
 	}

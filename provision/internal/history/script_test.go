@@ -35,7 +35,7 @@ func eachShell(t *testing.T, do func(t *testing.T, m *master)) {
 	for _, name := range []string{"dash", "bash"} {
 		shell, err := exec.LookPath(name)
 		if err != nil {
-			continue
+			t.Fatal(err)
 		}
 		t.Run(name, func(t *testing.T) {
 			do(t, &master{shell: shell, dir: filepath.Join(t.TempDir(), "drover", "history")})

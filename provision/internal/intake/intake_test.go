@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/internal/intake"
 	"github.com/droverctl/drover/provision/internal/puppetdb"
 	"github.com/droverctl/drover/provision/puppetdbtest"
@@ -235,8 +236,9 @@ func TestOrder(t *testing.T) {
 		nodes = append(nodes, node(n))
 	}
 	var want []byte
+	r := rand.New(rand.NewPCG(tiertest.Seed(t), 0))
 	for range 5 {
-		rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+		r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 		got := inventory.Generated(take(t, asked(t, nil, nodes...)).Rows, "x")
 		if want != nil && string(want) != string(got) {
 			t.Fatalf("%s\n%s", want, got)

@@ -1,60 +1,45 @@
 package kube
 
 import (
-	"flag"
-	"fmt"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/internal/etcd/etcdtest"
 	"github.com/droverctl/drover/provision/internal/kube/kubetest"
 )
 
-// server is a real kube-apiserver, shared by the tests of this package. It is nil with -short or
-// without the binaries; missing then says why.
+// server is a real kube-apiserver, shared by the tests of this package. The first call of admin starts it.
 var (
-	server  *kubetest.Server
-	missing error
+	server     *kubetest.Server
+	serverDir  string
+	serverOnce sync.Once
+	errServer  error
 )
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(run(m))
-}
-
-func run(m *testing.M) int {
-	if testing.Short() {
-		missing = fmt.Errorf("-short leaves out what needs a real kube-apiserver")
-		return m.Run()
-	}
-	etcd, api, err := kubetest.Find()
-	if err != nil {
-		missing = err
-		return m.Run()
-	}
-	dir, err := os.MkdirTemp("", "kubetest-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	server, err = kubetest.Start(dir, etcd, api)
+	m.Run()
 	if server != nil {
-		defer server.Stop()
+		server.Stop()
 	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+	if serverDir != "" {
+		os.RemoveAll(serverDir)
 	}
-	return m.Run()
 }
 
 // admin returns a client of the real API server with all permissions.
 func admin(t *testing.T) *Client {
 	t.Helper()
-	if server == nil {
-		t.Skip(missing)
+	etcd, api := tiertest.Component(t, "etcd", "etcd"), tiertest.Component(t, "kubernetes", "kube-apiserver")
+	serverOnce.Do(func() {
+		if serverDir, errServer = os.MkdirTemp("", "kubetest-"); errServer == nil {
+			server, errServer = kubetest.Start(serverDir, etcd, api)
+		}
+	})
+	if errServer != nil {
+		t.Fatal(errServer)
 	}
 	return connect(t, server.Admin)
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
@@ -18,10 +19,7 @@ import (
 // The script listens through systemd, sees that it does, and fails when it does not;
 // with these programs alone.
 func TestStart(t *testing.T) {
-	activate, err := exec.LookPath("systemd-socket-activate")
-	if err != nil {
-		t.Skip("needs systemd-socket-activate")
-	}
+	activate := tiertest.Program(t, "systemd-socket-activate")
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

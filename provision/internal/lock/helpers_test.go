@@ -78,12 +78,11 @@ func (m *master) RunUnfenced(ctx context.Context, c host.Cmd) (host.Result, erro
 func shells(t *testing.T) []string {
 	var found []string
 	for _, name := range []string{"dash", "bash"} {
-		if path, err := exec.LookPath(name); err == nil {
-			found = append(found, path)
+		path, err := exec.LookPath(name)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if len(found) == 0 {
-		t.Skip("neither dash nor bash is here")
+		found = append(found, path)
 	}
 	return found
 }

@@ -6,32 +6,24 @@ import (
 	"hash/crc32"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
-	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/internal/icontrol"
 )
 
-func soak() bool { return os.Getenv("DROVER_SOAK") != "" }
-
-// draw returns the numbers 1 to n with DROVER_SOAK, else some of them. DROVER_SEED chooses those, or else the day.
+// draw returns the numbers 1 to n in the soak, else some of them, chosen by the seed.
 func draw(t *testing.T, some, n int) []int {
-	seed, err := strconv.ParseUint(os.Getenv("DROVER_SEED"), 10, 64)
-	if err != nil {
-		seed = uint64(time.Now().Unix() / 86400)
-	}
+	seed := tiertest.Seed(t)
 	all := rand.New(rand.NewPCG(seed, uint64(crc32.ChecksumIEEE([]byte(t.Name()))))).Perm(n)
 	for i := range all {
 		all[i]++
 	}
-	if soak() {
+	if tiertest.IsSoak() {
 		return all
 	}
-	t.Logf("repeat with DROVER_SEED=%d", seed)
 	return all[:min(some, n)]
 }
 

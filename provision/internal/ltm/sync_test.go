@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/internal/icontrol"
 )
@@ -197,7 +198,7 @@ func many(n int) []Service {
 func TestPainARestartWipesThePartitionOrGivesOtherAddresses(t *testing.T) {
 	b := newBench(t, usual())
 	all := many(5)
-	if soak() {
+	if tiertest.IsSoak() {
 		all = many(1000)
 	}
 	for _, s := range all {

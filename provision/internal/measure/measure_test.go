@@ -111,7 +111,7 @@ func TestALiveEtcdIsLeftAlone(t *testing.T) {
 	dir := t.TempDir()
 	sleep, err := exec.LookPath("sleep")
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	etcd := filepath.Join(dir, "etcd")
 	if err := os.Symlink(sleep, etcd); err != nil {

@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"sigs.k8s.io/yaml"
@@ -31,9 +32,7 @@ import (
 // package, and with the flags and files that manifests renders, moved to a temporary directory and
 // to free ports.
 func TestControlPlane(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a control plane")
-	}
+	tiertest.Real(t)
 	p := newPlane(t)
 	p.writePKI()
 	p.etcd()
@@ -95,15 +94,10 @@ func newPlane(t *testing.T) *plane {
 
 func (p *plane) binary(name string) string {
 	p.Helper()
-	cache, err := os.UserCacheDir()
-	p.ok(err)
-	for _, place := range []string{"etcd-*/bin", "kubernetes-*/files/dl.k8s.io/release/v*/bin/linux/*"} {
-		if found, _ := filepath.Glob(filepath.Join(cache, "drover-lab/components", place, name)); len(found) > 0 {
-			return found[0]
-		}
+	if name == "etcd" || name == "etcdctl" {
+		return tiertest.Component(p.T, "etcd", name)
 	}
-	p.Skipf("the lab has built no %s", name)
-	return ""
+	return tiertest.Component(p.T, "kubernetes", name)
 }
 
 func (p *plane) ok(err error) {

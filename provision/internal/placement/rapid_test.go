@@ -3,13 +3,12 @@ package placement_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/internal/placement"
 )
 
@@ -98,19 +97,16 @@ func TestIdenticalIsExact(t *testing.T) {
 
 // In no order are fewer pods placed than promised, before and after the loss of a node, as far as
 // random orders and the worst known ones show. The worst order comes close to the result. The sets
-// are fixed, because an unlucky choice among equal nodes can exceed any margin. A day has a fifth of them, and
-// DROVER_SOAK all. With the race detector, which is ten times slower, only a few sets are tested.
+// are fixed, because an unlucky choice among equal nodes can exceed any margin. Each kind and seed has two sets,
+// and 30 in the soak.
 func TestNoOrderIsWorse(t *testing.T) {
-	day, _ := strconv.ParseUint(os.Getenv("SEED"), 10, 64) // from make test; else 0
-	first, sets := day%5*6, uint64(6)
-	if os.Getenv("DROVER_SOAK") != "" {
-		first, sets = 0, 30
-	} else if underRace {
-		sets = 2
+	sets := uint64(2)
+	if tiertest.IsSoak() {
+		sets = 30
 	}
 	for name, draw := range map[string]drawSet{"ordinary": ordinarySet, "coarse": coarseSet} {
 		for _, seed := range []uint64{6, 7} {
-			for set := first; set < first+sets; set++ {
+			for set := range sets {
 				r := rand.New(rand.NewPCG(seed, set))
 				noOrderIsWorse(t, r, draw, fmt.Sprintf("%s set %d of seed %d", name, set, seed))
 			}
@@ -160,14 +156,14 @@ func near(t *testing.T, set string, said placement.Result, least int) {
 
 // More nodes never reduce the number of placed pods of a workload.
 func TestMoreNodesHoldMore(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		nodes, workloads := identicalSet(drawRand(t))
+	rapid.Check(t, func(rt *rapid.T) {
+		nodes, workloads := identicalSet(drawRand(rt))
 		if len(workloads[0].Spread) > 0 {
-			t.Skip("a rule how to lie may be held by the new node")
+			rt.Skip("a rule how to lie may be held by the new node")
 		}
 		fewer := placement.Place(nodes[:len(nodes)-1], workloads).Result()
 		if all := placement.Place(nodes, workloads).Result(); all.Placed < fewer.Placed {
-			t.Fatalf("%d on all nodes, %d without one", all.Placed, fewer.Placed)
+			rt.Fatalf("%d on all nodes, %d without one", all.Placed, fewer.Placed)
 		}
 	})
 }

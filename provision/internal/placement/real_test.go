@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/internal/placement"
 	"github.com/droverctl/drover/provision/internal/placement/schedtest"
 )
@@ -18,7 +17,7 @@ import (
 type kind struct {
 	name   string
 	draw   drawSet
-	soaked int // number of sets with DROVER_SOAK; otherwise one
+	soaked int // number of sets in the soak; otherwise one
 	gap    int // how far the result may be below the lowest number of placed pods, in percent
 	// The number of repetitions of the worst orders before the gap is checked. The result is about
 	// the worst case, and the choice among equal nodes changes the outcome of an order with coarse
@@ -51,31 +50,21 @@ type judged struct {
 // the result if no pod is larger than an eighth of the smallest node, and at most 10 % with pods of
 // any size.
 func TestRealScheduler(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short leaves out what needs a real kube-scheduler")
-	}
-	binaries, err := schedtest.Find()
-	if err != nil {
-		t.Skip(err)
+	binaries := schedtest.Binaries{
+		Etcd:      tiertest.Component(t, "etcd", "etcd"),
+		APIServer: tiertest.Component(t, "kubernetes", "kube-apiserver"),
+		Scheduler: tiertest.Component(t, "kubernetes", "kube-scheduler"),
 	}
 	server, err := schedtest.Start(t.TempDir(), binaries)
 	t.Cleanup(server.Stop)
 	if err != nil {
 		t.Fatal(err)
 	}
-	seed := uint64(20261224) // with a random seed, an unlucky choice could exceed the margin
-	if os.Getenv("DROVER_SOAK") != "" {
-		seed = uint64(time.Now().UnixNano())
-	}
-	if s := os.Getenv("DROVER_SEED"); s != "" {
-		if seed, err = strconv.ParseUint(s, 10, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("DROVER_SEED=%d", seed)
+	// An unlucky draw can exceed the margin. With this offset, the fixed seed draws sets that are known to keep it.
+	seed := tiertest.Seed(t) + 20261223
 	for number, k := range kinds() {
 		sets, passed, gap := 1, 0, 0.0
-		if os.Getenv("DROVER_SOAK") != "" {
+		if tiertest.IsSoak() {
 			sets = k.soaked
 		}
 		for set := range sets {

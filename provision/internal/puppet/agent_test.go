@@ -17,6 +17,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/process"
@@ -195,13 +196,11 @@ func holdOf(n int, said *[]string) Hold {
 	return Hold{Run: runOf(n), Wait: 10 * time.Second, For: time.Hour, Say: func(s string) { *said = append(*said, s) }}
 }
 
-// eachPuppet runs a test with the simulated Puppet and, if it is installed, with the real one.
+// eachPuppet runs a test with the simulated Puppet and, in the real tier, with the real one.
 func eachPuppet(t *testing.T, test func(t *testing.T, m machine)) {
 	t.Run("played", func(t *testing.T) { test(t, newMachine(t, t.TempDir(), played)) })
 	t.Run("real", func(t *testing.T) {
-		if _, err := os.Stat("/usr/bin/puppet"); err != nil {
-			t.Skip("the package puppet-agent is not installed")
-		}
+		tiertest.Program(t, "/usr/bin/puppet")
 		m := newMachine(t, t.TempDir(), real)
 		test(t, m)
 	})
@@ -417,9 +416,11 @@ func (m machine) lookWith(t *testing.T, at install, managed string) Status {
 // With default settings, the assumed paths are the ones that Puppet prints.
 func TestUsualFilesAreThosePuppetNames(t *testing.T) {
 	at := installs[0]
-	for _, path := range []string{at.program, at.config, at.state} {
+	tiertest.Root(t) // to look at its state
+	tiertest.Program(t, at.program)
+	for _, path := range []string{at.config, at.state} {
 		if _, err := os.Stat(path); err != nil {
-			t.Skip("the package puppet-agent is not installed, or this user may not look at its state")
+			t.Fatal(err)
 		}
 	}
 	m := newMachine(t, t.TempDir(), played)

@@ -8,15 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/catalog"
 )
 
 // Parses a catalog as the real Puppet writes it, with the lines in the manifests.
 func TestARealCatalogIsRead(t *testing.T) {
-	if _, err := os.Stat("/usr/bin/puppet"); err != nil {
-		t.Skip("the package puppet-agent is not installed")
-	}
+	tiertest.Program(t, "/usr/bin/puppet")
 	m := newMachine(t, t.TempDir(), real)
 	manifest := m.path("site.pp")
 	text := `# one

@@ -2,7 +2,6 @@ package reset
 
 import (
 	"net/netip"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
@@ -160,9 +160,7 @@ func TestLook(t *testing.T) {
 // Where a directory of ours is a link to another disk or a mount, what users have mounted below
 // it, on that same disk, keeps its files; all that is ours goes, and the link and the mount stay.
 func TestUsersFilesSurvive(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("mounts need root")
-	}
+	tiertest.Root(t)
 	// On directories of its own: not even a script that is wrong finds this machine's.
 	const machine = `set -e
 for d in /etc /var /opt /run; do mount -t tmpfs none $d; done

@@ -229,9 +229,6 @@ func TestScriptIsStoppedDuringAStart(t *testing.T) {
 	for _, shell := range [][]string{{"dash"}, {"bash", "--posix"}} {
 		for hangs, starts := range map[string]int{"starting": 0, "stopping": 1} {
 			t.Run(shell[0]+" "+hangs, func(t *testing.T) {
-				if _, err := exec.LookPath(shell[0]); err != nil {
-					t.Skip(err)
-				}
 				m := newMachine(t, shell...)
 				m.write("hangs", hangs)
 				m.terminate = true

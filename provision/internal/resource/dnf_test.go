@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/internal/ospackage"
 )
 
@@ -62,16 +63,9 @@ exec cat
 // startRPMHost returns a function that runs a script on such a host.
 func startRPMHost(t *testing.T) func(script string) (string, error) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("runs the real dnf: not with -short")
-	}
-	if os.Getuid() != 0 {
-		t.Skip("needs root, for a mount namespace")
-	}
+	tiertest.Root(t)
 	for _, program := range []string{"dnf", "rpmbuild", "createrepo_c", "systemctl"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("needs %s: apt-get install dnf rpm createrepo-c systemd", program)
-		}
+		tiertest.Program(t, program)
 	}
 	dir := t.TempDir()
 	keeper := exec.Command("unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "sh", "-c", rpmHost, "sh", dir)

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 )
 
@@ -30,10 +31,8 @@ type shell struct {
 
 func newShell(t *testing.T, name string, n byte) *shell {
 	t.Helper()
-	for _, program := range []string{"dash", "curl", "systemd-socket-activate"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("no %s here", program)
-		}
+	for _, program := range []string{"curl", "systemd-socket-activate"} {
+		tiertest.Program(t, program)
 	}
 	h := &shell{t: t, name: name, top: t.TempDir(), bin: t.TempDir(), address: netip.AddrFrom4([4]byte{127, 0, 7, n})}
 	for program, script := range map[string]string{

@@ -19,6 +19,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/etcd/etcdtest"
@@ -48,15 +49,7 @@ func (m master) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
 // programs unpacks etcd's release, which the lab keeps, into a directory.
 func programs(t *testing.T, dir string) {
 	t.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Skip(err)
-	}
-	archives, _ := filepath.Glob(filepath.Join(cache, "drover-lab/components/etcd-*/files/github.com/etcd-io/etcd/releases/download/*/etcd-*-linux-amd64.tar.gz"))
-	if len(archives) == 0 {
-		t.Skip("no release of etcd among the lab's components (drover-lab builds them): left out")
-	}
-	file, err := os.Open(archives[0])
+	file, err := os.Open(tiertest.Component(t, "etcd", "etcd-*-linux-*.tar.gz"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,9 +82,7 @@ func programs(t *testing.T, dir string) {
 // begin starts an etcd and returns where it has what a snapshot takes.
 func begin(t *testing.T) (layout, *etcdtest.Member) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("-short leaves out what needs a real etcd")
-	}
+	tiertest.Real(t)
 	a := layout{dir: filepath.Join(t.TempDir(), "drover", "etcd-snapshots"), bin: t.TempDir(), pki: t.TempDir()}
 	programs(t, a.bin)
 	ca, err := etcdtest.NewCA("test")
@@ -169,7 +160,7 @@ func TestSnapshotsOfARealEtcd(t *testing.T) {
 	for n := range Keep + 2 {
 		shell, err := exec.LookPath(shells[n%2])
 		if err != nil {
-			continue
+			t.Fatal(err)
 		}
 		m := master{shell: shell}
 		if last, err = take(t.Context(), m, noon.Add(time.Duration(n)*time.Second), a); err != nil {
@@ -314,7 +305,7 @@ func TestWithoutRoomNoSnapshot(t *testing.T) {
 	}
 	const size = 8 << 40 // ext4 has no files of 16 TiB
 	if err := os.Truncate(huge, size); err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	a.db = huge
 	if _, err := take(t.Context(), master{shell: "/bin/sh"}, noon, a); err == nil || !strings.Contains(err.Error(), "a snapshot that leaves etcd some takes 17179934720 KiB") {

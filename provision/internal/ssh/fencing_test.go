@@ -37,7 +37,7 @@ func eachShell(t *testing.T, do func(t *testing.T, shell, dir string)) {
 	for _, name := range []string{"dash", "bash"} {
 		shell, err := exec.LookPath(name)
 		if err != nil {
-			continue
+			t.Fatal(err)
 		}
 		t.Run(name, func(t *testing.T) { do(t, shell, filepath.Join(t.TempDir(), "drover", "epoch")) })
 	}

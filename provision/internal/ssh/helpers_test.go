@@ -14,6 +14,7 @@ import (
 
 	xssh "golang.org/x/crypto/ssh"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/ssh"
@@ -119,8 +120,8 @@ func (k key) file(t *testing.T) string {
 func encrypted(t *testing.T, passphrase string) (k key, file string) {
 	t.Helper()
 	file = filepath.Join(t.TempDir(), "id")
-	if text, err := exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-a", "1", "-N", passphrase, "-f", file).CombinedOutput(); err != nil {
-		t.Skipf("needs ssh-keygen (apt-get install openssh-client): %v %s", err, text)
+	if text, err := exec.Command(tiertest.Program(t, "ssh-keygen"), "-q", "-t", "ed25519", "-a", "1", "-N", passphrase, "-f", file).CombinedOutput(); err != nil {
+		t.Fatalf("ssh-keygen: %v %s", err, text)
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -141,8 +142,8 @@ func encrypted(t *testing.T, passphrase string) (k key, file string) {
 func encryptedPEM(t *testing.T, passphrase string) (public xssh.PublicKey, file string) {
 	t.Helper()
 	file = filepath.Join(t.TempDir(), "id")
-	if text, err := exec.Command("ssh-keygen", "-q", "-t", "ecdsa", "-m", "PEM", "-N", passphrase, "-f", file).CombinedOutput(); err != nil {
-		t.Skipf("needs ssh-keygen (apt-get install openssh-client): %v %s", err, text)
+	if text, err := exec.Command(tiertest.Program(t, "ssh-keygen"), "-q", "-t", "ecdsa", "-m", "PEM", "-N", passphrase, "-f", file).CombinedOutput(); err != nil {
+		t.Fatalf("ssh-keygen: %v %s", err, text)
 	}
 	text, err := os.ReadFile(file + ".pub")
 	if err != nil {

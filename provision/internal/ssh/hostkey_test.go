@@ -13,6 +13,7 @@ import (
 	xssh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/ssh"
 )
@@ -167,8 +168,8 @@ func TestCertAuthority(t *testing.T) {
 func TestCertificateThatNamesNoHost(t *testing.T) {
 	authority, hostKey := newKey(t), newKey(t)
 	public := writeFile(t, "host.pub", hostKey.line()+"\n")
-	if text, err := exec.Command("ssh-keygen", "-q", "-h", "-s", authority.file(t), "-I", "node-1", public).CombinedOutput(); err != nil {
-		t.Skipf("needs ssh-keygen (apt-get install openssh-client): %v %s", err, text)
+	if text, err := exec.Command(tiertest.Program(t, "ssh-keygen"), "-q", "-h", "-s", authority.file(t), "-I", "node-1", public).CombinedOutput(); err != nil {
+		t.Fatalf("ssh-keygen: %v %s", err, text)
 	}
 	text, err := os.ReadFile(strings.TrimSuffix(public, ".pub") + "-cert.pub")
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 func testKey(t *testing.T, n byte) ssh.PublicKey {
@@ -38,9 +40,7 @@ var knownPatterns = []string{
 // What ssh-keygen -F finds in a file is what is found here. The two tools know
 // nothing of each other.
 func TestMatchesAsOpenSSH(t *testing.T) {
-	if _, err := exec.LookPath("ssh-keygen"); err != nil {
-		t.Skip("needs ssh-keygen (apt-get install openssh-client)")
-	}
+	tiertest.Program(t, "ssh-keygen")
 	key := strings.TrimSpace(string(ssh.MarshalAuthorizedKey(testKey(t, 1))))
 	for i, pattern := range knownPatterns {
 		file := filepath.Join(t.TempDir(), fmt.Sprint(i))

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 )
 
@@ -238,13 +239,11 @@ func TestWriteFilesScript(t *testing.T) {
 
 // What looks after the writing does so in a shell of its own, and only if that went well.
 func TestWriteFilesScriptAndALook(t *testing.T) {
+	tiertest.Root(t) // files are given to root
 	file := filepath.Join(t.TempDir(), "f")
 	for size, want := range map[string]string{"3": "new 'one'\n", "4": ""} {
 		argv := []string{"sh", "-c", writeFiles + "\n" + host.Then("false; cat "+file+"; echo \" 'one'\""), "drover-write-files", "1", file, "0600", "root:root", size}
 		v := asRoot().invoke(argv)
-		if os.Geteuid() != 0 {
-			t.Skip("files are given to root")
-		}
 		out, stderr, exit := shell(t, v.line, "new")
 		if strings.TrimPrefix(out, v.marker+"\n") != want || (exit == 0) != (want != "") {
 			t.Errorf("%s bytes: %q, exit %d: %s", size, out, exit, stderr)

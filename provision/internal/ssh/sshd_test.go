@@ -9,21 +9,21 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/ssh"
 
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// realHost is OpenSSH's sshd and the real sudo in a throw-away copy of a root
-// file system: the lab's host image, or this machine where it has both.
+// realHost is OpenSSH's sshd and the real sudo in a throw-away copy of this machine's
+// root file system.
 type realHost struct {
 	port    int
 	keyFile string
@@ -58,16 +58,10 @@ exec chroot . /usr/sbin/sshd -D -e
 
 func startRealHost(t *testing.T) *realHost {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a real sshd: not with -short")
-	}
-	if os.Getuid() != 0 {
-		t.Skip("needs root, for a mount namespace")
-	}
-	lower := realRoot()
-	if lower == "" {
-		t.Skip("needs sshd and sudo: the lab's host image (bin/drover-lab up makes it), or apt-get install openssh-server sudo")
-	}
+	tiertest.Root(t)
+	tiertest.Program(t, "/usr/sbin/sshd")
+	tiertest.Program(t, "/usr/bin/sudo")
+	tiertest.Program(t, "ssh-keygen")
 	port, err := hosttest.FreePort()
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +69,7 @@ func startRealHost(t *testing.T) *realHost {
 	r := &realHost{port: port, key: newKey(t), errors: &bytes.Buffer{}}
 	r.keyFile = r.key.file(t)
 	cmd := exec.Command("unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", bootScript, "sh",
-		t.TempDir(), lower, fmt.Sprint(r.port), r.key.line(), sudoPassword)
+		t.TempDir(), "/", fmt.Sprint(r.port), r.key.line(), sudoPassword)
 	cmd.Stderr = r.errors
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -101,25 +95,6 @@ func startRealHost(t *testing.T) *realHost {
 			t.Fatal("sshd does not listen after 20 s")
 		}
 	}
-}
-
-func realRoot() string {
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return ""
-	}
-	images, err := filepath.Glob(filepath.Join(home, ".cache/drover-lab/images/host-*/rootfs"))
-	if err != nil {
-		return ""
-	}
-	for _, root := range append(images, "/") {
-		_, err1 := os.Stat(filepath.Join(root, "usr/sbin/sshd"))
-		_, err2 := os.Stat(filepath.Join(root, "usr/bin/sudo"))
-		if err1 == nil && err2 == nil {
-			return root
-		}
-	}
-	return ""
 }
 
 func (r *realHost) target(user, knownHosts string) ssh.Target {

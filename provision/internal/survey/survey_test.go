@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/pki"
@@ -229,12 +230,13 @@ func TestTheScriptOnlyLooks(t *testing.T) {
 		}
 	}
 	// Run with these programs alone, and no others, it gets to its end.
+	t.Run("with few programs", runsWithFewPrograms)
+}
+
+func runsWithFewPrograms(t *testing.T) {
 	bin := t.TempDir()
 	for _, name := range []string{"sh", "cat", "date", "uname", "nproc", "id", "ip", "find", "readlink", "df", "stat", "systemctl", "timeout", "getent", "grep"} {
-		path, err := exec.LookPath(name)
-		if err != nil {
-			continue
-		}
+		path := tiertest.Program(t, name)
 		if err := os.Symlink(path, filepath.Join(bin, name)); err != nil {
 			t.Fatal(err)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/kube"
 )
@@ -29,12 +30,10 @@ func (here) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
 	return host.Result{Stdout: out.Bytes()}, err
 }
 
-// programs returns a directory that any user can read, for programs. The test is skipped where none can be sandboxed.
+// programs returns a directory that any user can read, for programs. Their sandbox needs root.
 func programs(t *testing.T) string {
 	t.Helper()
-	if err := exec.CommandContext(t.Context(), "unshare", "--net", "setpriv", "--reuid=65534", "true").Run(); err != nil {
-		t.Skipf("it needs root: %v", err)
-	}
+	tiertest.Root(t)
 	dir, err := os.MkdirTemp("/tmp", "drover-trial-test") // TMPDIR may be closed to others
 	if err == nil {
 		t.Cleanup(func() { _ = os.RemoveAll(dir) })
@@ -71,13 +70,8 @@ func written(keys ...string) inventory.Where {
 // value that is set.
 func TestRealPrograms(t *testing.T) {
 	dir := programs(t)
-	cache, _ := os.UserCacheDir()
 	for _, program := range []string{"kubelet", "kube-proxy", "kube-apiserver"} {
-		found, _ := filepath.Glob(filepath.Join(cache, "drover-lab/components/kubernetes-*/files/dl.k8s.io/release/v1.37.2/bin/linux/*", program))
-		if len(found) == 0 {
-			t.Skipf("the lab has built no %s", program)
-		}
-		content, err := os.ReadFile(found[0])
+		content, err := os.ReadFile(tiertest.Component(t, "kubernetes", program))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,11 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
 // A master lets drover look at its cluster, and says nothing that is secret.
 func TestALookTakesNoKey(t *testing.T) {
+	tiertest.Program(t, "openssl")
 	now := time.Now()
 	held, err := Generate(now)
 	if err != nil {

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 const (
@@ -138,6 +140,9 @@ func TestMoveAndProcs(t *testing.T) {
 	put(t, "0\n", cpuset, "cpuset.mems")
 	put(t, "0\n", cpuset, "a/cpuset.cpus")
 	put(t, "0\n", cpuset, "a/cpuset.mems")
+	for _, root := range []string{unified, memory, cpuset} {
+		put(t, "", root, "a/cgroup.procs") // as the kernel does
+	}
 	if err := tree.Move("/a", 4711); err != nil {
 		t.Fatal(err)
 	}
@@ -215,15 +220,32 @@ func TestWorkingSet(t *testing.T) {
 	}
 }
 
-// realTree opens this machine's hierarchies, or skips the test.
+func TestSetCPUWeight(t *testing.T) {
+	v1, v2 := hierarchy{mount: t.TempDir(), controllers: []string{"cpu", "cpuacct"}}, hierarchy{mount: t.TempDir(), unified: true}
+	put(t, "1024", v1.mount, "g/cpu.shares")
+	put(t, "100", v2.mount, "g/cpu.weight")
+	for _, tc := range []struct {
+		tree        Tree
+		group, want string
+	}{
+		{Tree{[]hierarchy{v2}}, "/without-controller", "1024 100"},
+		{Tree{[]hierarchy{v1, v2}}, "/g", "3072 100"},
+		{Tree{[]hierarchy{v2}}, "/g", "3072 300"},
+	} {
+		err := tc.tree.SetCPUWeight(tc.group, 3)
+		if got := get(t, v1.mount, "g/cpu.shares") + " " + get(t, v2.mount, "g/cpu.weight"); err != nil || got != tc.want {
+			t.Errorf("%s of %s: %s, %v; want %s", tc.group, tc.tree.Version(), got, err, tc.want)
+		}
+	}
+}
+
+// realTree opens this machine's hierarchies.
 func realTree(t *testing.T) Tree {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root for control groups")
-	}
+	tiertest.Root(t)
 	tree, err := Open()
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	return tree
 }
@@ -234,7 +256,7 @@ func TestRealGroups(t *testing.T) {
 	tree := realTree(t)
 	group := fmt.Sprintf("/drover-unit-%d", os.Getpid())
 	if err := tree.Create(group + "/a/b"); err != nil { // on v2 only leaves hold processes
-		t.Skipf("control groups cannot be made here: %v", err)
+		t.Fatalf("control groups cannot be made here: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := errors.Join(tree.Kill(context.Background(), group), tree.Remove(context.Background(), group)); err != nil {
@@ -309,7 +331,7 @@ func TestEnter(t *testing.T) {
 	}
 	group := "/drover-unit-enter-" + strconv.Itoa(os.Getpid())
 	if err := tree.Create(group); err != nil {
-		t.Skipf("control groups cannot be made here: %v", err)
+		t.Fatalf("control groups cannot be made here: %v", err)
 	}
 	cmd := exec.Command(os.Args[0], "-test.run=^TestEnter$", "-test.count=1")
 	cmd.Env = append(os.Environ(), "ENTER="+group)

@@ -8,13 +8,13 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/debian"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // While another package manager holds apt's lock, Install waits, and says for whom.
 func TestInstallWaitsForAnotherPackageManager(t *testing.T) {
-	if os.Geteuid() != 0 || !debian.IsDebian() {
-		t.Skip("needs root on Debian")
-	}
+	tiertest.Root(t)
+	tiertest.Program(t, "apt-get")
 	lock, err := os.OpenFile("/var/lib/dpkg/lock-frontend", os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // lab is a real FRR in one network namespace and a BIRD in another, joined by
@@ -35,16 +36,9 @@ const (
 
 func newLab(t *testing.T, birdConfig string) *lab {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts real daemons")
-	}
-	if os.Geteuid() != 0 {
-		t.Skip("needs root for network namespaces")
-	}
+	tiertest.Root(t)
 	for _, f := range []string{"/usr/lib/frr/zebra", "/usr/lib/frr/bgpd", "/usr/lib/frr/staticd", "/usr/bin/vtysh", "/usr/sbin/bird", "/usr/sbin/ip"} {
-		if _, err := os.Stat(f); err != nil {
-			t.Skipf("needs Debian's frr, bird and iproute2: %v", err)
-		}
+		tiertest.Program(t, f)
 	}
 	dir, err := os.MkdirTemp("", "imish-") // not t.TempDir: user frr could not enter it
 	if err != nil {
@@ -86,7 +80,7 @@ func (l *lab) giveToFRR() {
 	l.t.Helper()
 	u, err := user.Lookup("frr")
 	if err != nil {
-		l.t.Skipf("needs the user frr: %v", err)
+		l.t.Fatalf("needs the user frr: %v", err)
 	}
 	uid, _ := strconv.Atoi(u.Uid)
 	gid, _ := strconv.Atoi(u.Gid)

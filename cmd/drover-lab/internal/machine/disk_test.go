@@ -15,6 +15,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
+	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/manifests/goldentest"
 )
 
@@ -105,17 +106,10 @@ func imageRoot(t *testing.T) string {
 	return root
 }
 
-func needRoot(t *testing.T) {
-	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root to give files away")
-	}
-}
-
 // What a machine's disk holds when it is made: its identity, with the modes and
 // owners that sshd and sudo demand.
 func TestPrepare(t *testing.T) {
-	needRoot(t)
+	tiertest.Root(t) // to give files away
 	dir, lab := testLab(t)
 	if err := EnsureKey(dir, lab.Name); err != nil {
 		t.Fatal(err)
@@ -157,7 +151,7 @@ func TestPrepare(t *testing.T) {
 
 // A disk appears whole or not at all; what a killed attempt left is replaced.
 func TestPrepareIsWhole(t *testing.T) {
-	needRoot(t)
+	tiertest.Root(t) // to give files away
 	dir, lab := testLab(t)
 	m := lab.Machines[0]
 	if err := os.MkdirAll(dir.Machine(m.Name)+".partial/upper/etc/stale", 0o755); err != nil {

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -16,19 +15,16 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // realLab is a small lab whose network can be made of this machine's kernel. It
 // is gone after the test.
 func realLab(t *testing.T) topology.Lab {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root for network namespaces")
-	}
+	tiertest.Root(t)
 	for _, command := range []string{"ip", "tc", "nft", "sysctl"} {
-		if _, err := exec.LookPath(command); err != nil {
-			t.Skip(err)
-		}
+		tiertest.Program(t, command)
 	}
 	lab, err := topology.Build(fmt.Sprintf("unit-%d", os.Getpid()), "", []topology.Host{
 		{Name: "kube-node-1", Role: topology.Node, Address: netip.MustParseAddr("10.94.0.21")},
@@ -251,9 +247,7 @@ func TestEnter(t *testing.T) {
 // The directory of namespaces is as it was before the first, once the last of
 // anybody is gone.
 func TestTidy(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root to mount")
-	}
+	tiertest.Root(t)
 	dir := t.TempDir()
 	mounted := func() bool {
 		content, err := os.ReadFile("/proc/self/mounts")
@@ -263,7 +257,7 @@ func TestTidy(t *testing.T) {
 		return strings.Contains(string(content), " "+dir+" ")
 	}
 	if err := unix.Mount(dir, dir, "", unix.MS_BIND, ""); err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) }) // for when the test fails half-way
 	of := dir + "/somebody-else"

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 func testLab(t *testing.T) topology.Lab {
@@ -111,7 +112,7 @@ func TestRoom(t *testing.T) {
 	w := Wanted{Lab: testLab(t), StateDir: filepath.Join(t.TempDir(), "not/there/yet"), CacheDir: t.TempDir(), CacheFull: true}
 	var fs unix.Statfs_t
 	if err := unix.Statfs(w.CacheDir, &fs); err != nil || fs.Bavail*uint64(fs.Bsize) < machineRoom {
-		t.Skipf("this machine has no room for one machine, and cannot tell (%v)", err)
+		t.Fatalf("this test needs 512 MiB free in TMPDIR (%v)", err)
 	}
 	if found := room(w); len(found) > 0 {
 		t.Errorf("one machine, and: %v", Error(found))
@@ -134,24 +135,12 @@ func TestExisting(t *testing.T) {
 	}
 }
 
-func asRoot(t *testing.T) {
-	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
-	for command := range Tools() {
-		if _, err := exec.LookPath(command); err != nil {
-			t.Skip(err)
-		}
-	}
-}
-
 // What preflight tries out leaves nothing behind, whatever it finds.
 func TestOverlay(t *testing.T) {
-	asRoot(t)
+	tiertest.Root(t)
 	dir := t.TempDir()
 	if found := overlay(t.Context(), filepath.Join(dir, "labs")); len(found) > 0 {
-		t.Skipf("no overlay here: %v", Error(found))
+		t.Fatalf("no overlay here: %v", Error(found))
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
@@ -160,24 +149,25 @@ func TestOverlay(t *testing.T) {
 	if found := overlay(t.Context(), "/proc"); len(found) != 1 || !strings.HasPrefix(found[0].What, "cannot write below /proc: ") {
 		t.Errorf("below /proc: %v", found)
 	}
-	// An overlay cannot lie on an overlay, as a lab inside of a container would.
-	for _, d := range []string{"lower", "upper", "work", "root"} {
-		if err := os.Mkdir(filepath.Join(dir, d), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	script := `cd "$1" && mount -t overlay overlay -o lowerdir=lower,upperdir=upper,workdir=work root && OVERLAY="$1/root" "$2" -test.run=TestOverlayOnOverlay -test.count=1 -test.v`
-	out, err := exec.Command("unshare", "--mount", "sh", "-c", script, "sh", dir, os.Args[0]).CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "--- PASS") {
-		t.Errorf("on an overlay: %v: %s", err, out)
-	}
 }
 
-// TestOverlayOnOverlay is run by TestOverlay, inside of an overlay.
+// An overlay cannot lie on an overlay, as a lab inside of a container would. The test runs itself inside of one.
 func TestOverlayOnOverlay(t *testing.T) {
+	tiertest.Root(t)
 	dir := os.Getenv("OVERLAY")
 	if dir == "" {
-		t.Skip("run by TestOverlay")
+		dir = t.TempDir()
+		for _, d := range []string{"lower", "upper", "work", "root"} {
+			if err := os.Mkdir(filepath.Join(dir, d), 0o755); err != nil {
+				t.Fatal(err)
+			}
+		}
+		script := `cd "$1" && mount -t overlay overlay -o lowerdir=lower,upperdir=upper,workdir=work root && OVERLAY="$1/root" "$2" -test.run=TestOverlayOnOverlay -test.count=1 -test.v`
+		out, err := exec.Command("unshare", "--mount", "sh", "-c", script, "sh", dir, os.Args[0]).CombinedOutput()
+		if err != nil || !strings.Contains(string(out), "--- PASS") {
+			t.Errorf("on an overlay: %v: %s", err, out)
+		}
+		return
 	}
 	found := overlay(t.Context(), dir)
 	if len(found) != 1 || !strings.HasPrefix(found[0].What, "no overlay can be mounted in "+dir) {
@@ -190,19 +180,22 @@ func TestOverlayOnOverlay(t *testing.T) {
 
 func TestCheck(t *testing.T) {
 	w := Wanted{Lab: testLab(t), StateDir: t.TempDir(), CacheDir: t.TempDir(), CacheFull: true}
-	if os.Geteuid() != 0 {
+	t.Run("not root", func(t *testing.T) {
+		tiertest.DropRoot(t)
 		var found Error
 		if err := Check(t.Context(), w); !errors.As(err, &found) || len(found) != 1 || !strings.Contains(found[0].What, "is not root") {
 			t.Errorf("not root: %v", err)
 		}
-		return
-	}
-	asRoot(t)
-	for i := range w.Lab.Segments {
-		w.Lab.Segments[i].Prefix = netip.MustParsePrefix("127.0.0.0/24") // in use everywhere
-	}
-	err := Check(t.Context(), w)
-	if err == nil || !strings.Contains(err.Error(), "network 127.0.0.0/24 is in use on this machine: interface lo") {
-		t.Errorf("a network in use: %v", err)
-	}
+	})
+	t.Run("root", func(t *testing.T) {
+		tiertest.Root(t)
+		tiertest.Program(t, "ip")
+		for i := range w.Lab.Segments {
+			w.Lab.Segments[i].Prefix = netip.MustParsePrefix("127.0.0.0/24") // in use everywhere
+		}
+		err := Check(t.Context(), w)
+		if err == nil || !strings.Contains(err.Error(), "network 127.0.0.0/24 is in use on this machine: interface lo") {
+			t.Errorf("a network in use: %v", err)
+		}
+	})
 }

@@ -10,12 +10,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 const patience = 20 * time.Second
@@ -348,7 +349,6 @@ func TestProbes(t *testing.T) {
 		"https":             {Monitor{Kind: "https", Send: get, Receive: ok}, tls, true},
 		"udp":               {Monitor{Kind: "udp", Send: "?", Interval: patience}, server(t, "udp", "a").Address, true},
 		"udp, closed":       {Monitor{Kind: "udp", Send: "?", Interval: patience}, unused(), false},
-		"icmp":              {Monitor{Kind: "icmp"}, unused(), os.Geteuid() == 0},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		if got := c.monitor.probe(ctx, &Network{}, c.member); got != c.want {
@@ -356,6 +356,22 @@ func TestProbes(t *testing.T) {
 		}
 		cancel()
 	}
+	ping := func(t *testing.T, want bool) {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		monitor := Monitor{Kind: "icmp"}
+		if got := monitor.probe(ctx, &Network{}, unused()); got != want {
+			t.Errorf("got %t", got)
+		}
+	}
+	t.Run("icmp", func(t *testing.T) {
+		tiertest.Root(t)
+		ping(t, true)
+	})
+	t.Run("icmp, not root", func(t *testing.T) {
+		tiertest.DropRoot(t)
+		ping(t, false)
+	})
 }
 
 func TestAMemberGoesDownAfterTheTimeoutAndComesBack(t *testing.T) {

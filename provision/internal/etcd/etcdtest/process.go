@@ -2,7 +2,6 @@ package etcdtest
 
 import (
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,44 +9,6 @@ import (
 	"syscall"
 	"time"
 )
-
-// Find returns the path of the binary name in the cache of drover-lab, the tool that builds test clusters. set
-// is the component that contains the binary, such as "etcd" or "kubernetes". If the binary is not cached, Find
-// returns an error, and the caller should skip its tests.
-func Find(set, name string) (string, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	sets, _ := filepath.Glob(filepath.Join(cache, "drover-lab", "components", set+"-*"))
-	var found string
-	for _, dir := range sets {
-		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-			if err == nil && d.Name() == name && d.Type().IsRegular() && executable(path) {
-				found = path
-				return fs.SkipAll
-			}
-			return nil
-		})
-		if err == nil && found != "" {
-			return found, nil
-		}
-	}
-	return "", fmt.Errorf("no %s among the lab's components (drover-lab builds them): left out", name)
-}
-
-// executable reports whether a file is an ELF binary. Release files in the cache lack the
-// executable bit.
-func executable(path string) bool {
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	magic := make([]byte, 4)
-	_, err = f.Read(magic)
-	return err == nil && string(magic) == "\x7fELF"
-}
 
 // Process is a child process, such as etcd. It is killed when the test process exits.
 type Process struct {

@@ -24,15 +24,6 @@ type Server struct {
 	api   *etcdtest.Process
 }
 
-// Find returns the paths of the binaries, or an error if they are missing.
-func Find() (etcd, apiserver string, err error) {
-	if etcd, err = etcdtest.Find("etcd", "etcd"); err != nil {
-		return "", "", err
-	}
-	apiserver, err = etcdtest.Find("kubernetes", "kube-apiserver")
-	return etcd, apiserver, err
-}
-
 // Start starts etcd and kube-apiserver with their files in dir. If the returned Server is not nil, the caller
 // must call Stop, even after an error.
 func Start(dir, etcd, apiserver string) (*Server, error) {

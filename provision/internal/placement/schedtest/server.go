@@ -26,20 +26,11 @@ type Server struct {
 }
 
 // Binaries are the programs of a Server.
-type Binaries struct{ etcd, apiserver, scheduler string }
-
-// Find returns the paths of the binaries, or an error if they are missing.
-func Find() (b Binaries, err error) {
-	if b.etcd, b.apiserver, err = kubetest.Find(); err != nil {
-		return b, err
-	}
-	b.scheduler, err = etcdtest.Find("kubernetes", "kube-scheduler")
-	return b, err
-}
+type Binaries struct{ Etcd, APIServer, Scheduler string }
 
 // Start starts etcd, the API server and the scheduler, with their files in dir. Call Stop even if it fails.
 func Start(dir string, b Binaries) (*Server, error) {
-	api, err := kubetest.Start(dir, b.etcd, b.apiserver)
+	api, err := kubetest.Start(dir, b.Etcd, b.APIServer)
 	s := &Server{api: api}
 	if err != nil {
 		return s, err
@@ -52,7 +43,7 @@ func Start(dir string, b Binaries) (*Server, error) {
 	if s.client, err = kubernetes.NewForConfig(&config); err != nil {
 		return s, err
 	}
-	return s, s.schedule(dir, b.scheduler)
+	return s, s.schedule(dir, b.Scheduler)
 }
 
 // Stop stops all programs.

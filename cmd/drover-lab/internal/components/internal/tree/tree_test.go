@@ -89,7 +89,10 @@ func TestWriteKinds(t *testing.T) {
 
 func TestUnderAndFilter(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.MkdirAll(filepath.Join(dir, "etc/service"), 0o555); err != nil {
+	if err := os.Mkdir(filepath.Join(dir, "etc"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Mkdir(filepath.Join(dir, "etc/service"), 0o555); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "run"), []byte("#!/bin/sh"), 0o555); err != nil {

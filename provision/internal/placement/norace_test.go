@@ -1,5 +1,0 @@
-//go:build !race
-
-package placement_test
-
-const underRace = false
