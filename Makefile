@@ -6,7 +6,7 @@ export PATH := $(PATH):/usr/local/go/bin
 
 # Everything is compiled in one way, the lab's components too, so that no package is compiled twice.
 export CGO_ENABLED := 0
-export GOFLAGS     := $(sort $(shell PATH='$(PATH)' $(GO) env GOFLAGS) -trimpath -gcflags=all=-dwarf=false)
+export GOFLAGS     := $(sort $(filter-out -run=% -skip=%,$(shell PATH='$(PATH)' $(GO) env GOFLAGS)) -trimpath -gcflags=all=-dwarf=false)
 
 # What a target tests is fixed: see inventory/tiertest. SEED=… repeats a run of the soak.
 export DROVER_SEED := $(or $(SEED),1)
@@ -23,7 +23,7 @@ TEST      = $(GO) tool gotestsum --format $(FORMAT) --format-hide-empty-pkg --hi
 # The packages in which grep, with these arguments, finds something. The lab suites are left out.
 packages  = $$(grep -rlE --exclude-dir=labtest --exclude-dir=testdata $(1) $(SOURCES) | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 
-.PHONY: help build release tools components test ci lint test-real test-lab test-race test-part due soak bench lab demo demo-down golden fuzz cover clean
+.PHONY: help build release root part tools components test ci lint test-real test-lab test-race test-part due soak bench lab demo demo-down golden fuzz cover clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' Makefile | sed -E 's/^([a-z-]+):.*## (.*)/\1\t\2/' | expand -t 14
@@ -37,7 +37,10 @@ release: ## write packages, archives, SBOMs and SHA256SUMS of this commit into b
 	.ci/release bin/release
 	@.ci/soak due | sed 's/^/due in the soak: /'
 
-tools: ## install the Debian packages that make ci needs (root)
+root:
+	@[ "$$(id -u)" = 0 ] || { echo "this installs packages or makes machines: run it with sudo. make test needs no root."; exit 1; }
+
+tools: root ## install the Debian packages that make ci needs (root)
 	@.ci/tools
 
 components: tools build ## compile Kubernetes, etcd and the rest for the tests, once (root)
@@ -46,7 +49,7 @@ components: tools build ## compile Kubernetes, etcd and the rest for the tests, 
 test: build ## unit tests, scripts of the real binary, simulated fleets; needs only Go and a shell
 	@$(BINARIES) $(TEST) $(call packages,--include='*_test.go' '^func (Test|Example|Fuzz)')
 
-ci: ## test, lint, test-real and test-lab, with what they need (root)
+ci: root ## test, lint, test-real and test-lab, with what they need (root)
 	@.ci/tiers test tools lint components test-real test-lab
 
 # The scripts that drover embeds have no #! line. Their variables come from a header and from each other.
@@ -66,7 +69,8 @@ test-real: components ## the packages with tests against real programs: etcd, AP
 test-lab: AT_ONCE := 1
 test-lab: FORMAT := standard-verbose
 test-lab: components ## the lab tests of make ci, or those that match RUN=… (root)
-	run=$${RUN:-$$(.ci/soak pattern ci)} && DROVER_REAL=1 $(BINARIES) $(TEST) -run "$$run" ./cmd/drover-lab/labtest ./cmd/drover/labtest
+	run='$(value RUN)' && run=$${run:-$$(.ci/soak pattern ci)} && DROVER_REAL=1 $(BINARIES) $(TEST) -run "$$run" ./cmd/drover-lab/labtest ./cmd/drover/labtest
+	@grep -q '"Test":' bin/test/$@.json || { echo "no lab test matches RUN: .ci/parts has their names"; exit 1; }
 
 GOROUTINES := --include='*.go' --exclude='*_test.go' '^[[:space:]]*go [a-z]|\.(Go|AfterFunc)\>|"sync(/atomic)?"'
 test-race: components ## the race detector: packages with goroutines or locks, and the whole binary on simulated fleets (root)
@@ -74,14 +78,17 @@ test-race: components ## the race detector: packages with goroutines or locks, a
 	GORACE='halt_on_error=1 atexit_sleep_ms=0' DROVER='$(CURDIR)/bin/race/drover' $(TEST) -run '^TestBaseline$$' ./cmd/drover/fleetbench
 	CGO_ENABLED=1 DROVER_REAL=1 $(BINARIES) $(TEST) -race -skip '^TestRealScheduler$$' $(call packages,$(GOROUTINES))
 
-test-part: components ## PART=… of the soak on the files as they are, without a record (root)
+part:
+	@.ci/soak known '$(PART)'
+
+test-part: part components ## one PART=… of the soak, with SEED=…, on the files as they are, without a record (root)
 	@.ci/tools soak
 	@$(BINARIES) .ci/soak test '$(PART)'
 
 due: ## list the parts of the soak that have not passed on this code
 	@.ci/soak due
 
-soak: ## run the due parts on the last commit, and record them; MINUTES=… limits the time, PART=… names parts (root)
+soak: root ## run the due parts on the last commit, and record them; MINUTES=… limits the time, PART=… names parts (root)
 	@.ci/soak run $(PART)
 
 bench: build ## figures, beside those in .ci/figures; RUN=… picks benchmarks, RECORD=1 writes the table (root)

@@ -41,7 +41,9 @@ func readParts(t *testing.T) (homes map[test][]string, guards []string) {
 				homes[test{words[1], name}] = append(homes[test{words[1], name}], part)
 			}
 		case "guards":
-			guards = append(guards, words[1:]...)
+			if part != "race" { // it guards everything, but only against races
+				guards = append(guards, words[1:]...)
+			}
 		case "make", "components":
 		default:
 			t.Errorf("%s: unknown line: %s", part, line)

@@ -4,29 +4,26 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/droverctl/drover/inventory/tiertest"
 )
 
 // soakRepo has the parts long, a and b. Its `go` prints its arguments, and then runs $DURING.
 func soakRepo(t *testing.T) repo {
-	tiertest.Root(t)
 	return newRepo(t, map[string]string{
 		".ci/parts": "tier ci\n tests lab TestCI\n" +
 			"part long\n minutes 40\n tests lab TestLong\n guards core/*.go\n" +
 			"part a\n minutes 5\n tests lab TestA\n tests lab TestA2\n guards core/a both\n" +
-			"part b\n minutes 5\n tests lab TestB\n guards core/b\n guards both\n",
+			"part b\n minutes 5\n tests lab TestB\n guards core/b x/labtest/step_test.go\n guards both\n",
 		".ci/soaked": "# a comment\n", ".gitignore": "bin\n",
-		"Makefile":      "test-part:\n\t@GO=./go .ci/soak test $(PART)\none two:\n\t@./go $@\n",
-		"go":            "#!/bin/sh\necho \"go $* soak=$DROVER_SOAK\"; eval \"$DURING\"\n",
-		"lab/a_test.go": "func TestA(\n", "lab/b_test.go": "func TestB(\n",
+		"Makefile":               "test-part:\n\t@GO=./go .ci/soak test $(PART)\none two:\n\t@./go $@\n",
+		"go":                     "#!/bin/sh\necho \"go $* soak=$DROVER_SOAK\"; eval \"$DURING\"\n",
+		"x/labtest/step_test.go": "", "lab/a_test.go": "func TestA(\n", "lab/b_test.go": "func TestB(\n",
 		"core/core.go": "core", "core/a/a.go": "a", "core/a/page.md": "", "core/ab/ab.go": "", "core/b/sub/b.sh": "b", "both/both.go": "",
 	})
 }
 
 func (r repo) expectDue(want string) {
 	r.t.Helper()
-	out := r.must(".ci/soak due")
+	out := r.must(".ci/soak due 2>/dev/null")
 	if got := strings.Join(regexp.MustCompile(`(?m)^\S+`).FindAllString(out, -1), " "); got != want {
 		r.t.Errorf("want %q to be due:\n%s", want, out)
 	}
@@ -47,6 +44,7 @@ func TestDue(t *testing.T) {
 		"rm -r core/b":             "b",
 		"mv core/a/a.go core/b":    "a b",
 
+		"echo x >>x/labtest/step_test.go":                                  "b",
 		"sed -i 's/TestB/TestB TestC/' .ci/parts":                          "b",
 		"sed -i 's/^a ......../a 00000000/' .ci/soaked":                    "a",
 		"echo x >>both/both.go; sed -i '/^b /s/ 2...-/ 1999-/' .ci/soaked": "b a",
@@ -73,6 +71,8 @@ func TestSoak(t *testing.T) {
 		"nothing is due":      {".ci/soak run && .ci/soak run", 0, "no part is due", ""},
 		"new seeds":           {".ci/soak run | grep -o 'SEED=.*' | sort -u | wc -l", 0, "3\n", ""},
 		"a failure":           {`SEED=7 DURING='[ $PART != a ]' .ci/soak run`, 1, "make test-part PART=a SEED=7", "a"},
+		"red goes last":       {"DURING=false .ci/soak run long", 1, "FAILED: long", "a b long"},
+		"make -i":             {"MAKEFLAGS=i DURING=false .ci/soak run b", 1, "FAILED: b", "long a b"},
 		"green, then red":     {".ci/soak run && DURING=false .ci/soak run b", 1, "FAILED: b", "b"},
 		"red, then green":     {"DURING=false .ci/soak run; .ci/soak run", 0, "passed: b", ""},
 		"not committed":       {"echo x >core/a/a.go; DURING='grep a core/a/a.go' .ci/soak run", 0, "without what is not committed", "a"},
