@@ -99,7 +99,11 @@ func (v *visits) added(t *testing.T, names ...string) {
 func (v *visits) goes(t *testing.T, name string) {
 	t.Helper()
 	shown := v.drover(t, "plan", "--prune", name)
-	if shown.Code != 2 || !strings.Contains(shown.Stdout, "drain:"+name+": pods: default/web-") || !strings.Contains(shown.Stdout, "- node:"+name) {
+	drain := "drain:" + name + ": "
+	if len(v.Services) > 0 {
+		drain += "BIG-IP members: in service → drained; "
+	}
+	if shown.Code != 2 || !strings.Contains(shown.Stdout, drain+"pods: default/web-") || !strings.Contains(shown.Stdout, "- node:"+name) {
 		t.Errorf("the plan does not show it: %s", shown)
 	}
 	v.drive(t, "node", "remove", name, "--auto-approve")
