@@ -2,10 +2,10 @@ package fleetbench
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"flag"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"runtime"
 	"slices"
@@ -173,6 +173,23 @@ func (s strike) String() string {
 	return fmt.Sprintf("%s-%s-%d-of-%s", s.effect.name, moment, s.n, where)
 }
 
+// name returns the name of its subtest. Outside the soak it has no number, which can differ between two runs.
+func (s strike) name() string {
+	if tiertest.IsSoak() {
+		return s.String()
+	}
+	return s.effect.name
+}
+
+// shuffle orders strikes by the seed. Unlike with rand.Shuffle, a run with one poll more keeps the others in order.
+func shuffle(t *testing.T, all []strike, seed uint64) {
+	rank := func(s strike) []byte {
+		sum := sha256.Sum256(fmt.Appendln(nil, seed, t.Name(), s))
+		return sum[:]
+	}
+	slices.SortFunc(all, func(a, b strike) int { return bytes.Compare(rank(a), rank(b)) })
+}
+
 // kind is what is alike of strikes at different operations.
 func (s strike) kind() string { return fmt.Sprint(s.effect.name, s.moment, s.host == cluster) }
 
@@ -259,8 +276,7 @@ func TestDisturbedAnywhere(t *testing.T) {
 				t.Fatalf("%v\n%s", err, out)
 			}
 			end, all := theatres[0].End(), strikes(theatres[0].Fleet)
-			r := rand.New(rand.NewPCG(seed, 1))
-			r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+			shuffle(t, all, seed)
 			chosen := all[:min(len(all), *soakWays)]
 			if !tiertest.IsSoak() {
 				chosen = some(all, n+int(seed%parts))
@@ -283,7 +299,7 @@ func play(t *testing.T, theatres []theatre, chosen []strike, end string) {
 	for _, th := range theatres {
 		playing.Go(func() {
 			for one := range next {
-				if t.Run(one.String(), func(t *testing.T) { th.disturb(t, one, end, &struck) }) {
+				if t.Run(one.name(), func(t *testing.T) { th.disturb(t, one, end, &struck) }) {
 					well.Add(1)
 				}
 				if n := done.Add(1); n%100 == 0 {
@@ -311,6 +327,7 @@ func play(t *testing.T, theatres []theatre, chosen []strike, end string) {
 
 // disturb plays a scene, disturbed, and then the same command, which is not.
 func (th theatre) disturb(t *testing.T, one strike, end string, struck *atomic.Int64) {
+	t.Log(one)
 	th.Restore(th.saved)
 	c := th.Command(drover, th.args()...)
 	var out bytes.Buffer

@@ -2,7 +2,6 @@ package fleetbench
 
 import (
 	"bytes"
-	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
@@ -65,14 +64,14 @@ func TestRotationKilled(t *testing.T) {
 				op := th.Hosts[s.host].Machine.Ops()[s.n-1]
 				return !strings.Contains(op.Line, "drover-write-files") && !strings.Contains(op.Line, "drover-relink") && !bytes.Contains(op.Stdin, []byte("systemctl enable"))
 			})
-			rand.New(rand.NewPCG(seed, 1)).Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
+			shuffle(t, kills, seed)
 			t.Logf("%d ways to be killed", len(kills))
 			if !soak {
 				kills = kills[:1]
 			}
 			var tried, struck atomic.Int64
 			for _, one := range kills {
-				t.Run(one.String(), func(t *testing.T) {
+				t.Run(one.name(), func(t *testing.T) {
 					tried.Add(1)
 					th.disturb(t, one, end, &struck)
 					if got := stagesOn(th.Fleet); got != "1 done" {

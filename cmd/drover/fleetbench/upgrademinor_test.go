@@ -324,7 +324,7 @@ func TestMinorUpgradeKilled(t *testing.T) {
 			kills := slices.DeleteFunc(strikes(th.Fleet), func(s strike) bool {
 				return s.effect.name != "kill" || s.host != cluster && !writes(th.Hosts[s.host].Machine.Ops()[s.n-1])
 			})
-			rand.New(rand.NewPCG(seed, 1)).Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
+			shuffle(t, kills, seed)
 			if !soak {
 				kills = kills[:1]
 			}
