@@ -172,7 +172,10 @@ func files() ([]string, error) {
 		}
 		found = append(found, more...)
 	}
-	return found, nil
+	// Unit tests that run beside the suite make these. No lab does.
+	return slices.DeleteFunc(found, func(path string) bool {
+		return strings.HasPrefix(path, "/dev/shm/drover-hosttest-") || strings.HasPrefix(path, "/dev/shm/drover-lock-")
+	}), nil
 }
 
 // labProcesses are those in a control group of the suites' labs, and those whose
