@@ -39,6 +39,7 @@ var (
 	recoveryLab  = named("dt-recovery", "10.94.45")
 	fullLab      = named("dt-full", "10.94.43")
 	autoscaleLab = named("dt-autoscale", "10.94.38")
+	accidentLab  = named("dt-accident", "10.94.50")
 )
 
 var suite = labkit.Suite{
@@ -62,6 +63,7 @@ var suite = labkit.Suite{
 		recoveryLab.Lab,
 		servicesLab.Lab,
 		autoscaleLab.Lab,
+		accidentLab.Lab,
 	},
 }
 
