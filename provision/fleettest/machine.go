@@ -31,8 +31,7 @@ type Host struct {
 	Machine       *hosttest.Host   // its files, units and command handlers
 	Server        *hosttest.Server // its SSH server
 
-	// Swap is the active swap space in KiB. A kubelet does not start with swap.
-	Swap atomic.Int64
+	Trouble
 	// LocalServices is the number of Services whose own addresses it announces to the BIG-IPs.
 	LocalServices atomic.Int32
 	// Firewall is what others have done to its rules.

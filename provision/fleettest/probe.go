@@ -27,7 +27,7 @@ type answer struct {
 func (h *Host) probed(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	a := &h.probe
-	if !h.Firewall.isWell() { // the cache is neither used nor filled
+	if !h.Firewall.isWell() || h.Full.Load() || strings.Contains(script, asksClock) { // the cache is neither used nor filled
 		a = &answer{}
 	}
 	// BIRD's output depends on other hosts, so it is not cached.
@@ -140,6 +140,10 @@ func (h *Host) probeOutput(s *hosttest.State, script string) ([]byte, error) {
 	section("bird")
 	if _, wanted := sections["bird"]; wanted {
 		out.Write(h.bird(s, hosttest.Call{}).Stdout)
+	}
+	if body, wanted := sections["vitals"]; wanted {
+		section("vitals")
+		out.WriteString(h.vitals(body))
 	}
 	section("end")
 	return []byte(out.String()), nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
@@ -13,11 +14,7 @@ import (
 // surveyed simulates the survey script, which gathers facts about a host's OS, hardware and disks for the preflight
 // checks. The answers describe a host that passes them. An empty section means that nothing was found.
 func (h *Host) surveyed(s *hosttest.State, c hosttest.Call) host.Result {
-	var out, disks strings.Builder
-	for path, device := range map[string]string{"/": "sda", "/var": "sda", "/opt": "sda", "/var/lib/kubelet": "sda", "/var/lib/containerd": "sda", "/var/lib/etcd": "sdb"} {
-		at := map[string]string{"sda": "/", "sdb": "/var/lib/etcd"}[device]
-		fmt.Fprintf(&disks, "%s /dev/%s ext4 100000000 80000000 6400000 6000000 %s\n", path, device, at)
-	}
+	var out strings.Builder
 	drove := "" // the section on what earlier drover runs left: here, the host's cluster membership
 	if _, member := s.Files[membership+"/cluster.drover"]; member {
 		drove = "member\ncluster=fleet\n"
@@ -36,7 +33,7 @@ func (h *Host) surveyed(s *hosttest.State, c hosttest.Call) host.Result {
 		{"begin", now}, {"nested", nested}, {"os", "ID=debian\nVERSION_ID=12\n"},
 		{"machine", "kernel=6.1\narch=x86_64\nhostname=" + h.Name + "\ncpus=" + strconv.Itoa(cores) + "\nmemory-kib=" + strconv.Itoa(memoryKiB) + "\nswap-kib=" + strconv.FormatInt(h.Swap.Load(), 10) + "\nlogin=root\n" + puppet},
 		{"resolv", "nameserver 10.0.0.53\n"}, {"commands", "ip sysctl nft haproxy conntrack curl systemctl apt-get\n"}, {"cgroup", "2\n"},
-		{"disks", disks.String()}, {"drove", drove},
+		{"disks", h.disks()}, {"drove", drove},
 		{"sudo", ""}, {"resolves", ""}, {"listeners", ""}, {"readonly", ""}, {"lacks", ""}, {"features", ""},
 		{"ours", ""}, {"units", ""}, {"foreign", dropIns(s) + h.Firewall.policies()}, {"flushes", ""}, {"left", ""}, {"authorities", ""},
 		{"finish", now}, {"end", ""},
@@ -44,6 +41,38 @@ func (h *Host) surveyed(s *hosttest.State, c hosttest.Call) host.Result {
 		fmt.Fprintf(&out, "@@drover-survey@@ %s\n%s", part[0], part[1])
 	}
 	return host.Result{Stdout: []byte(out.String())}
+}
+
+// Trouble is what has gone wrong with a simulated machine. The zero value is well.
+type Trouble struct {
+	// Swap is the active swap space in KiB. A kubelet does not start with swap.
+	Swap atomic.Int64
+	// Full means that df shows no free space on its file systems.
+	Full atomic.Bool
+}
+
+// disks returns the survey's section "disks". etcd has a disk of its own.
+func (h *Host) disks() string {
+	const root = " /dev/sda ext4 100000000 80000000 6400000 6000000 /\n"
+	const all = "/" + root + "/var" + root + "/opt" + root + "/var/lib/kubelet" + root + "/var/lib/containerd" + root +
+		"/var/lib/etcd /dev/sdb ext4 100000000 80000000 6400000 6000000 /var/lib/etcd\n"
+	if h.Full.Load() {
+		return strings.ReplaceAll(all, " 80000000 ", " 0 ")
+	}
+	return all
+}
+
+// asksClock is in the script of a probe that reads more of the survey than the disks.
+const asksClock = "\nsection begin; "
+
+// vitals simulates the part of the survey that a probe runs.
+func (h *Host) vitals(script string) string {
+	const mark = "@@drover-survey@@ "
+	out := mark + "disks\n" + h.disks() + mark + "readonly\n"
+	if strings.Contains(script, asksClock) {
+		out += fmt.Sprintf("%[1]smachine\ncpus=%[2]d\nmemory-kib=%[3]d\nswap-kib=%[4]d\n%[1]sbegin\n%[5]d\n", mark, cores, memoryKiB, h.Swap.Load(), time.Now().Unix())
+	}
+	return out + mark + "end\n"
 }
 
 // measured simulates the script that measures a host for the capacity checks: a disk write takes 2 ms and a ping

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -222,7 +223,7 @@ func TestWhoseFileHasChanged(t *testing.T) {
 		"a unit was enabled meanwhile": {"no", "yes", "yes", "no"},
 		"all were read meanwhile":      {"yes", "yes", "no", "no"},
 	} {
-		s := parser{Snapshot{Units: map[string]Unit{}}, &interner{}}
+		s := parser{Snapshot{Units: map[string]Unit{}}, &interner{}, time.Time{}}
 		s.units("Id=init.scope\nNeedDaemonReload=" + test.before + "\n\nId=kubelet.service\nNeedDaemonReload=" + test.kubelet + "\n\nId=init.scope\nNeedDaemonReload=" + test.after + "\n")
 		if d := cmp.Diff(map[string]Unit{"kubelet.service": {Reload: test.want == "yes"}}, s.Units); d != "" {
 			t.Errorf("%s: -want +got:\n%s", name, d)

@@ -3,6 +3,7 @@ package facts
 import (
 	"strings"
 	"sync"
+	"time"
 )
 
 // interner keeps one copy of each string. The hosts of a cluster report mostly the same paths, digests and
@@ -43,4 +44,5 @@ func (i *interner) internBytes(text []byte) string {
 type parser struct {
 	Snapshot
 	*interner
+	sent time.Time // when the probe was sent
 }

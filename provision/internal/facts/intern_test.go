@@ -3,6 +3,7 @@ package facts
 import (
 	"strings"
 	"testing"
+	"time"
 	"unsafe"
 
 	"github.com/droverctl/drover/provision/host"
@@ -14,7 +15,7 @@ func TestHostsShareEqualStrings(t *testing.T) {
 	var shared interner
 	copies := map[*byte]string{}
 	for range 2 {
-		snap, err := parse(host.Output{Sections: []host.Section{{Name: "files", Body: strings.Clone(body)}}}, &shared)
+		snap, err := parse(host.Output{Sections: []host.Section{{Name: "files", Body: strings.Clone(body)}}}, &shared, time.Time{})
 		if err != nil || snap.Texts["/ca.crt"] != "one\ntwo" || snap.Files["/ca.crt"].SHA256 != "sha256:"+sum {
 			t.Fatalf("%+v, %v", snap, err)
 		}

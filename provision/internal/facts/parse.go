@@ -8,14 +8,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/survey"
 )
 
 // parse parses the output of a probe, the read-only shell script that reports a host's state in named sections.
-// shared deduplicates strings across hosts.
-func parse(out host.Output, shared *interner) (Snapshot, error) {
-	s := parser{interner: shared, Snapshot: Snapshot{
+// shared deduplicates strings across hosts. sent is when the probe was sent.
+func parse(out host.Output, shared *interner, sent time.Time) (Snapshot, error) {
+	s := parser{interner: shared, sent: sent, Snapshot: Snapshot{
 		Files: map[string]File{}, Dirs: map[string]File{}, Texts: map[string]string{},
 		Units: map[string]Unit{}, Sysctls: map[string]string{}, Commands: map[string]bool{},
 	}}
@@ -46,6 +48,8 @@ func (s *parser) section(name, body string) error {
 		}
 	case "running":
 		s.running(body)
+	case "vitals":
+		s.Running.Vitals, s.Running.VitalsErr = survey.ParsePart(strings.Clone(body), s.sent, time.Now())
 	case "commands":
 		for _, c := range strings.Fields(body) {
 			s.Commands[s.intern(c)] = true

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/survey"
 )
 
 // Scope selects what a probe reads. A probe is a read-only shell script that reports a host's state.
@@ -29,6 +30,8 @@ type Scope struct {
 	BIRD bool
 	// PodNetwork, if valid, includes the routes, links and mounts that pods need. Units must have kube-proxy.
 	PodNetwork netip.Prefix
+	// Vitals, if not empty, is the part of the survey that fills Running.Vitals.
+	Vitals survey.Part
 }
 
 // And returns the union of both scopes.
@@ -51,6 +54,7 @@ func Union(scopes ...Scope) Scope {
 		all.Units, all.Sysctls = append(all.Units, s.Units...), append(all.Sysctls, s.Sysctls...)
 		all.Commands, all.BIRD = append(all.Commands, s.Commands...), all.BIRD || s.BIRD
 		all.Digested, all.PodNetwork = append(all.Digested, s.Digested...), cmp.Or(all.PodNetwork, s.PodNetwork)
+		all.Vitals = cmp.Or(all.Vitals, s.Vitals)
 	}
 	for _, list := range []*[]string{&all.Trees, &all.Digested, &all.Paths, &all.Units, &all.Sysctls, &all.Commands} {
 		slices.Sort(*list)
@@ -111,7 +115,7 @@ func (p *Prober) script(s Scope) script {
 
 func (s Scope) equal(o Scope) bool {
 	return s.BIRD == o.BIRD && s.PodNetwork == o.PodNetwork && slices.Equal(s.Paths, o.Paths) && slices.Equal(s.Trees, o.Trees) && slices.Equal(s.Digested, o.Digested) &&
-		slices.Equal(s.Units, o.Units) && slices.Equal(s.Sysctls, o.Sysctls) && slices.Equal(s.Commands, o.Commands)
+		slices.Equal(s.Units, o.Units) && slices.Equal(s.Sysctls, o.Sysctls) && slices.Equal(s.Commands, o.Commands) && s.Vitals == o.Vitals
 }
 
 // ProbeAfter runs another script before the probe, with the same command, and returns its output.
@@ -131,12 +135,13 @@ func (p *Prober) probe(ctx context.Context, h host.Reader, s script) (Snapshot, 
 		cmd.Limit = digestLimit
 	}
 	var out host.Output
+	sent := time.Now()
 	snap, err := host.Query(ctx, h, "probe the host", cmd, func(res host.Result) (_ Snapshot, err error) {
 		defer p.buffers.Put(buffer) // the output is copied
 		if out, err = res.Output(marker, s.sections...); err != nil {
 			return Snapshot{}, err
 		}
-		return parse(out, &p.strings)
+		return parse(out, &p.strings, sent)
 	})
 	if err != nil {
 		return Snapshot{}, nil, err
@@ -200,6 +205,9 @@ func (s Scope) script(before string) script {
 	}
 	if s.BIRD {
 		section("bird", askBIRD+`bird 2>&1 || echo "exit code $?"`)
+	}
+	if s.Vitals != "" { // not among the sections without which a probe fails
+		fmt.Fprintf(&b, "echo '%svitals'\n%s\n", marker, s.Vitals)
 	}
 	fmt.Fprintf(&b, "echo '%send'\nexit 0\n", marker)
 	return script{b.String(), sections, &s}
@@ -340,7 +348,7 @@ func Read(name string, answer []byte) (Snapshot, error) {
 	if err != nil {
 		return Snapshot{}, err
 	}
-	snap, err := parse(out, &interner{})
+	snap, err := parse(out, &interner{}, time.Time{})
 	snap.Host = name
 	return snap, err
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/foreign"
+	"github.com/droverctl/drover/provision/internal/survey"
 )
 
 // This file reads what can be wrong on a host although its files are as wanted and its units are active.
@@ -18,6 +19,9 @@ type Running struct {
 	Foreign foreign.Settings
 	// Proxy and Calico tell of the rules of kube-proxy and of Calico.
 	Proxy, Calico Rules
+	// Vitals has the facts that Scope.Vitals asks for. It is nil without that, or if VitalsErr is set.
+	Vitals    *survey.Facts
+	VitalsErr error
 }
 
 // Rules tells whether a program's firewall rules are in the kernel. It is RulesMissing, or the tool that shows the

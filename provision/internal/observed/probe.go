@@ -10,9 +10,11 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/preflight"
 	"github.com/droverctl/drover/provision/internal/puppet"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/snapshot"
+	"github.com/droverctl/drover/provision/internal/survey"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/internal/versions"
 )
@@ -45,6 +47,9 @@ func (c *collector) probeAll(ctx context.Context) {
 	})
 	defer byHost() // waits for the goroutine, also if no host was reached
 	always := facts.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.Recover.scope(), facts.Scope{PodNetwork: c.Cluster.PodCIDR})
+	if always.Vitals = survey.StoragePart(); c.want.Inspect && c.want.Health {
+		always.Vitals = survey.ChangingPart(preflight.Files(c.Cluster))
+	}
 	var mu sync.Mutex
 	type prober func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
 	// probe connects to hosts and reads each with one, once its channel from known is closed. It records the result in

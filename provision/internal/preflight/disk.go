@@ -38,6 +38,7 @@ const fullBelow = 64 * mib
 
 // Thresholds for free inodes. An unpacked image has ten thousand files or more.
 const (
+	inodesFull = 1_000 // below this a file system counts as full, even on a host that has joined
 	inodesFail = 20_000
 	inodesWarn = 100_000
 )
@@ -100,7 +101,7 @@ func diskFree(_ *inventory.Cluster, s subject) diag.Problems {
 	return all
 }
 
-// inodesFree reports file systems with too few free inodes. On a host that has already joined, that is only a warning.
+// inodesFree reports file systems with too few free inodes. A host that has already joined only fails if one is full.
 // inodesWarn applies only to the file system that holds the images.
 func inodesFree(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
@@ -109,7 +110,7 @@ func inodesFree(_ *inventory.Cluster, s subject) diag.Problems {
 		switch {
 		case v.Inodes == 0: // the file system allocates inodes dynamically
 			continue
-		case v.InodesFree < inodesFail && !s.member():
+		case v.InodesFree < inodesFull, v.InodesFree < inodesFail && !s.member():
 			p.Severity, p.Wanted = diag.Error, fmt.Sprint(inodesFail)
 		case v.InodesFree < inodesFail:
 			p.Wanted = fmt.Sprint(inodesFail)

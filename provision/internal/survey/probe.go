@@ -44,7 +44,7 @@ func (s Scope) script(meanwhile string) string {
 	return host.Header("survey", [][2]string{
 		{"commands", list(s.Commands)}, {"units", list(s.Units)}, {"names", list(s.Names)}, {"files", list(s.Files)},
 		{"authorities", list(authorities())}, {"marker", marker},
-	}...) + ListenersScript() + foreign.OursScript + sudoScript + "meanwhile() {\n" + meanwhile + "}\n" +
+	}...) + ListenersScript() + foreign.OursScript + sudoScript + storageScript + systemScript + "meanwhile() {\n" + meanwhile + "}\n" +
 		"foreign() (\nroot=\nexec </dev/null 2>/dev/null\n" + foreign.Script(true) + ")\n" + script
 }
 

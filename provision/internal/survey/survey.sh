@@ -1,7 +1,6 @@
 # What a host is, in sections. Reads only; each section's name is on the line that
 # begins it.
 now() { date +%s.%N; }
-section() { echo; echo "$marker$1"; } # a file's last line may lack its end
 
 section begin; now
 
@@ -10,24 +9,7 @@ section nested; meanwhile
 
 section os; cat /etc/os-release 2>/dev/null
 
-section machine
-echo "kernel=$(uname -r)"
-echo "arch=$(uname -m)"
-echo "hostname=$(uname -n)"
-echo "cpus=$(nproc)"
-while read -r k v _; do case $k in
-MemTotal:) echo "memory-kib=$v" ;;
-SwapTotal:) echo "swap-kib=$v" ;;
-esac; done </proc/meminfo
-first /etc/machine-id; echo "machine-id=$line"
-first /sys/class/dmi/id/product_uuid 2>/dev/null; echo "product-uuid=$line"
-# Not by `first`: dash reads a byte at a time, and the kernel hands out a number at once or not at all.
-echo "conntrack-max=$(cat /proc/sys/net/netfilter/nf_conntrack_max 2>/dev/null)"
-first /proc/sys/kernel/random/boot_id; echo "boot-id=$line"
-first /sys/fs/selinux/enforce 2>/dev/null; echo "selinux=$line"
-for f in /usr/bin/puppet /opt/puppetlabs/bin/puppet; do if [ -e "$f" ]; then echo "puppet=$f"; break; fi; done
-echo "login=${SUDO_USER:-$(id -un)}"
-echo "sudo=${SUDO_USER:+yes}"
+system
 
 section sudo; sudolist
 
@@ -49,25 +31,10 @@ wait
 
 section listeners; listeners
 
-section disks
-for p in / /var /opt /var/lib/etcd /var/lib/kubelet /var/lib/containerd; do
-  d=$p # or what it will be made in
-  while [ ! -e "$d" ]; do d=${d%/*}; d=${d:-/}; done
-  df -k --output=source,fstype,size,avail,itotal,iavail,target "$d" 2>/dev/null | while read -r l; do
-    case $l in Filesystem*) ;; *) echo "$p $l" ;; esac
-  done
-done
-
-section readonly
-for p in /etc /etc/systemd/system /opt /var/lib /var/log /run; do
-  if [ -d "$p" ] && [ ! -w "$p" ]; then echo "$p"; fi
-done
+storage
 
 section commands
 for c in $commands; do if command -v "$c" >/dev/null 2>&1; then echo "$c"; fi; done
-
-section lacks
-for f in $files; do [ -e "$f" ] || echo "$f"; done
 
 section features
 # A module is there when it is loaded, built in, or lies about to be loaded. Where
@@ -86,8 +53,6 @@ if [ -n "$overlay" ]; then echo overlay=yes; else module overlay no; fi
 if [ -e /proc/sys/net/netfilter/nf_conntrack_max ]; then echo nf_conntrack=yes; else module nf_conntrack unknown; fi
 module nf_tables unknown
 if [ -w /proc/sys/net/ipv4/ip_forward ]; then echo ip_forward=yes; else echo ip_forward=no; fi
-
-section cgroup; if [ -e /sys/fs/cgroup/cgroup.controllers ]; then echo 2; elif [ -d /sys/fs/cgroup ]; then echo 1; fi
 
 section ours
 for u in $units; do if ours "$u"; then echo "$u"; fi; done
