@@ -113,6 +113,7 @@ a mirror and registry that hold all a cluster installs from.`,
 	flags.Var((*directory)(&a.cacheDir), "cache-dir", "where images and components are kept")
 	root.AddCommand(a.up(), a.down(), a.status(), a.ssh(), a.power(), a.cut(), a.heal(), a.shape(),
 		a.router(), a.bigip(), a.kubectl(), a.logs(), a.components(), a.internal())
+	root.AddCommand(accidents(a)...)
 	return root
 }
 

@@ -34,7 +34,8 @@ func (a *app) down() *cobra.Command {
 }
 
 func (a *app) power() *cobra.Command {
-	return &cobra.Command{
+	var noWait bool
+	c := &cobra.Command{
 		Use:   "power on|off|kill HOST…",
 		Short: "Switch machines on, shut them down, or pull their plug",
 		Args:  args(cobra.MinimumNArgs(2)),
@@ -45,9 +46,14 @@ func (a *app) power() *cobra.Command {
 			default:
 				return usageError{fmt.Errorf("power %q: want on, off or kill", given[0])}
 			}
+			if verb == lab.PowerOn && noWait {
+				verb = lab.PowerStart
+			}
 			return a.labs().Power(c.Context(), a.lab, verb, given[1:])
 		},
 	}
+	c.Flags().BoolVar(&noWait, "no-wait", false, "with on: do not wait for a login and for all units to start")
+	return c
 }
 
 func (a *app) cut() *cobra.Command {

@@ -50,6 +50,9 @@ func (l Labs) Down(ctx context.Context, name string) error {
 	if err := tree.Remove(ctx, group); err != nil {
 		return fmt.Errorf("lab %q: %w", name, err)
 	}
+	if err := machine.UnmountVolumes(dir); err != nil {
+		return fmt.Errorf("lab %q: %w", name, err)
+	}
 	if err := os.RemoveAll(dir.Path()); err != nil {
 		return fmt.Errorf("lab %q: %w", name, err)
 	}
@@ -84,9 +87,10 @@ type Power string
 
 // The power actions.
 const (
-	PowerOff  Power = "off"  // shut down cleanly
-	PowerOn   Power = "on"   // start, and wait until the machine is ready
-	PowerKill Power = "kill" // stop at once, as in a power failure
+	PowerOff   Power = "off"   // shut down cleanly
+	PowerOn    Power = "on"    // start, and wait until the machine is ready
+	PowerStart Power = "start" // start, and do not wait
+	PowerKill  Power = "kill"  // stop at once, as in a power failure
 )
 
 // Power applies a power action to the named machines concurrently, and waits for all of them.
@@ -107,6 +111,8 @@ func (l Labs) Power(ctx context.Context, name string, verb Power, machines []str
 			return p.Stop(ctx)
 		case PowerKill:
 			return p.Cut(ctx) // cuts the power
+		case PowerStart:
+			return p.Start(ctx)
 		case PowerOn:
 			if err := p.Start(ctx); err != nil {
 				return err

@@ -227,6 +227,9 @@ func build(ctx context.Context, h handle, m made) error {
 		return err
 	}
 	if err := each(h.lab.Machines, func(mc topology.Machine) error {
+		if err := h.power(mc).MountVolume(ctx); err != nil {
+			return err
+		}
 		return machine.Prepare(h.dir, h.lab, mc, m.imageOf(mc).Rootfs)
 	}); err != nil {
 		return err

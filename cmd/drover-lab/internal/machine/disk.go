@@ -92,14 +92,11 @@ func identity(dir state.Dir, lab topology.Lab, m topology.Machine) ([]file, erro
 	if m.User() == "root" {
 		authorized = file{path: "/root/.ssh/authorized_keys", mode: 0o600, content: string(access)}
 	}
-	names := fmt.Sprintf("127.0.0.1 localhost\n%s %s\n%s %s\n", m.Address(), m.Name, lab.Mirror, topology.Mirror)
-	if server, ok := lab.Machine(topology.PuppetServer); ok && m.Name != server.Name {
-		names += fmt.Sprintf("%s %s\n", server.Address(), server.Name)
-	}
+	hostname, hosts := names(lab, m)
 	files := []file{
-		{path: "/etc/hostname", mode: 0o644, content: m.Name + "\n"},
+		hostname,
 		{path: "/etc/machine-id", mode: 0o444, content: lab.MachineID(m.Name) + "\n"},
-		{path: "/etc/hosts", mode: 0o644, content: names},
+		hosts,
 		{path: "/etc/ssh/ssh_host_ed25519_key", mode: 0o600, content: string(hostKey.private)},
 		{path: "/etc/ssh/ssh_host_ed25519_key.pub", mode: 0o644, content: string(hostKey.public)},
 		authorized,
@@ -115,6 +112,15 @@ func identity(dir state.Dir, lab topology.Lab, m topology.Machine) ([]file, erro
 			file{path: "/etc/sysctl.d/90-router.conf", mode: 0o644, content: "net.ipv4.ip_forward = 1\nnet.ipv4.fib_multipath_hash_policy = 1\n"})
 	}
 	return files, nil
+}
+
+// names returns the files that have a machine's host name.
+func names(lab topology.Lab, m topology.Machine) (hostname, hosts file) {
+	lines := fmt.Sprintf("127.0.0.1 localhost\n%s %s\n%s %s\n", m.Address(), m.Name, lab.Mirror, topology.Mirror)
+	if server, ok := lab.Machine(topology.PuppetServer); ok && m.Name != server.Name {
+		lines += fmt.Sprintf("%s %s\n", server.Address(), server.Name)
+	}
+	return file{path: "/etc/hostname", mode: 0o644, content: m.Name + "\n"}, file{path: "/etc/hosts", mode: 0o644, content: lines}
 }
 
 // installImish copies this binary to /usr/bin/imish on a router. Run under that name, it emulates the

@@ -8,5 +8,5 @@
 //	nspawn  systemd-nspawn, whose child is the machine's own PID 1
 //
 // All of them run in the machine's control group. The mounts exist only in the booter's namespace, so the kernel
-// removes them when the machine stops, even after a crash.
+// removes them when the machine stops, even after a crash. Only a volume (volume.go) is mounted on the host.
 package machine

@@ -72,6 +72,11 @@ func Keep(ctx context.Context, dir state.Dir, lab topology.Lab, m topology.Machi
 		if err != nil || status != rebootStatus {
 			return err
 		}
+		// The machine's address may have changed since the last boot.
+		if lab, err = dir.Load(); err != nil {
+			return err
+		}
+		m, _ = lab.Machine(m.Name) // a lab loses no machine
 	}
 }
 

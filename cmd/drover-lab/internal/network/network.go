@@ -98,6 +98,9 @@ func ensureFabric(ctx context.Context, lab topology.Lab) error {
 		// By default a bridge takes the lowest MAC address of its ports. Adding or removing a
 		// machine would then interrupt the gateway for seconds.
 		lines = append(lines, fmt.Sprintf("link set %s address %s up", s.Bridge, lab.MAC(topology.Gateway, n)))
+		if s.Gateway.IsValid() {
+			lines = append(lines, fmt.Sprintf("addr replace %s/%d dev %s", s.Gateway, s.Prefix.Bits(), s.Bridge))
+		}
 	}
 	fabric := lab.Fabric().Bridge
 	lines = append(lines, fmt.Sprintf("addr replace %s dev %s", onFabric(lab, lab.Gateway), fabric))
@@ -145,10 +148,11 @@ func ensureAdmin(ctx context.Context, lab topology.Lab) error {
 	if err := ip(ctx, fabricNS(lab.Name), fmt.Sprintf("link set %s master %s up", port, lab.Fabric().Bridge)); err != nil {
 		return err
 	}
-	return ip(ctx, "",
+	return ip(ctx, "", append([]string{
 		fmt.Sprintf("link set %s alias %s%s", link, topology.AliasPrefix, lab.Name),
 		fmt.Sprintf("addr replace %s dev %s", onFabric(lab, lab.Admin), link),
-		fmt.Sprintf("link set %s up", link))
+		fmt.Sprintf("link set %s up", link),
+	}, subnetRoutes(lab)...)...)
 }
 
 // Attach recreates a machine's network namespace with its links, addresses and routes.
@@ -181,6 +185,9 @@ func Attach(ctx context.Context, lab topology.Lab, m topology.Machine) error {
 // configure sets the addresses and routes of a machine whose links exist.
 func configure(ctx context.Context, lab topology.Lab, m topology.Machine) error {
 	lines := []string{"link set lo up"}
+	if m.NoAddress {
+		return ip(ctx, Namespace(lab.Name, m.Name), append(lines, "link set "+m.Interfaces[0].Name+" up")...)
+	}
 	for _, i := range m.Interfaces {
 		lines = append(lines,
 			fmt.Sprintf("addr replace %s dev %s", i.Address, i.Name),
@@ -188,6 +195,9 @@ func configure(ctx context.Context, lab topology.Lab, m topology.Machine) error 
 	}
 	for _, r := range m.Routes {
 		lines = append(lines, fmt.Sprintf("route replace %s via %s", r.Dest, r.Via))
+	}
+	if len(m.Routes) == 0 { // a router or the mirror
+		lines = append(lines, subnetRoutes(lab)...)
 	}
 	if err := ip(ctx, Namespace(lab.Name, m.Name), lines...); err != nil {
 		return fmt.Errorf("%s: %w", m.Name, err)

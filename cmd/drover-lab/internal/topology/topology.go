@@ -56,6 +56,8 @@ type Segment struct {
 	Name   string       `json:"name"`
 	Bridge string       `json:"bridge"` // the bridge's interface name
 	Prefix netip.Prefix `json:"prefix"`
+	// Gateway is the gateway's address in a subnet behind it, and zero in other segments.
+	Gateway netip.Addr `json:"gateway,omitzero"`
 }
 
 // Machine is one systemd-nspawn container, which stands in for a real host or a BIG-IP, or serves the tests.
@@ -66,6 +68,8 @@ type Machine struct {
 	Routes     []Route     `json:"routes,omitempty"`
 	Without    []string    `json:"without,omitempty"` // Debian packages to uninstall before the first boot
 	Debian     string      `json:"debian,omitempty"`  // Debian release; "" means 12
+	// NoAddress leaves its links without addresses and routes, as when DHCP does not answer.
+	NoAddress bool `json:"no_address,omitempty"`
 }
 
 // Interface is a machine's link into a segment.
