@@ -172,7 +172,7 @@ func TestUnitsAreRead(t *testing.T) {
 		}
 		f := files(t, c)[0]
 		// systemd checks that the programs exist, which are not installed here.
-		text := installed.ReplaceAll(f.Content, []byte("/bin/true"))
+		text := installed.ReplaceAll(f.At(ip("10.90.0.11")).Content, []byte("/bin/true"))
 		file := filepath.Join(dir, filepath.Base(f.Path))
 		if err := os.WriteFile(file, text, 0o644); err != nil {
 			t.Fatal(err)

@@ -195,6 +195,9 @@ func (b *builder) files(h inventory.Host, files []rendering, needs ...plan.ID) [
 }
 
 func (b *builder) file(h inventory.Host, f rendering, needs ...plan.ID) plan.Item {
+	if f.IsUnit() {
+		f = withDigests(f.At(h.Address))
+	}
 	return b.add(resource.File{Host: h.Name, Path: f.Path, Content: f.Content, Digest: f.digest, ContentDigest: f.ownDigest, Mode: f.Mode, Needs: needs})
 }
 

@@ -112,7 +112,7 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	if err != nil {
 		return err
 	}
-	files := []rendering{withDigests(unit), settings}
+	files := []rendering{{File: unit}, settings}
 	ca := b.sharedItem(h, pki.CANamed(pki.ClusterCA).Cert)
 	if b.Cluster.API.Endpoint != "" && h.Role == inventory.RoleNode {
 		b.clusterCA(h) // without an API endpoint, balancer has already added the CA certificate
@@ -173,7 +173,7 @@ func (b *builder) kubeProxy(h inventory.Host, needs []plan.ID) error {
 	if err != nil {
 		return err
 	}
-	files := []rendering{withDigests(unit), settings}
+	files := []rendering{{File: unit}, settings}
 	config, err := b.renderKubeconfig(manifests.KubeProxyKubeconfig, "kube-proxy", kubeletClientCert, kubeletClientCert)
 	if err != nil {
 		return err

@@ -274,6 +274,10 @@ const keptShare = 4
 // a unit that an earlier run started with the wanted inputs.
 func (u Unit) startScript(c plan.Change, keep bool) string {
 	before, after := u.noteBegun(c, keep)
+	verb := cmp.Or(u.Verb, "restart")
+	if strings.HasPrefix(c.Before["active"], "activating") { // a reload would join a start that waits for a former address
+		verb = "restart"
+	}
 	// A daemon-reload takes most of a second. It is only run if systemd asks for it, or still
 	// considers the unit disabled.
 	return fmt.Sprintf(`set -e
@@ -283,7 +287,7 @@ case "$(systemctl show --property=NeedDaemonReload,UnitFileState %[1]s)" in
 esac
 %[6]ssystemctl reset-failed %[1]s 2>/dev/null || :
 %[4]ssystemctl %[2]s %[1]s
-%[5]s%[3]s%[7]s`, host.Quote(u.Name), cmp.Or(u.Verb, "restart"), u.recordStart(c.Action), u.Prepare, u.SmokeTest, before, after)
+%[5]s%[3]s%[7]s`, host.Quote(u.Name), verb, u.recordStart(c.Action), u.Prepare, u.SmokeTest, before, after)
 }
 
 // startRecorded is the output of a start script that has already recorded the start.
