@@ -39,9 +39,9 @@ func TestAutoscaleExample(t *testing.T) {
 	c.kubectlIn(t, readFile(t, autoscaleExample+"web.yaml"), "apply", "-f", "-")
 	c.monitor(t, adapter)
 
-	limited := c.follow(t, "hpa/web", `{.status.conditions[?(@.type=="ScalingLimited")].reason}`)
+	limited := c.followScaling(t, "hpa/web", `{.status.conditions[?(@.type=="ScalingLimited")].reason}`)
 	limited.await(t, 3*time.Minute, "the autoscaler to read the metric, and to want fewer pods than it may", "TooFewReplicas")
-	wanted, ready := c.follow(t, "deployment/web", "{.spec.replicas}"), c.follow(t, "deployment/web", "{.status.readyReplicas}")
+	wanted, ready := c.followScaling(t, "deployment/web", "{.spec.replicas}"), c.followScaling(t, "deployment/web", "{.status.readyReplicas}")
 	ready.await(t, time.Minute, "the fewest pods", strconv.Itoa(fewestPods))
 	c.answeredWithin(t, 10*time.Second, "web", c.askByHTTP)
 
@@ -142,8 +142,8 @@ func (c *cluster) loadWeb(t *testing.T) (stop func()) {
 // field is a field of an object, with all values that it has had.
 type field struct{ watch *labkit.Background }
 
-// follow watches a field until the test ends.
-func (c *cluster) follow(t *testing.T, object, jsonPath string) field {
+// followScaling watches a field until the test ends.
+func (c *cluster) followScaling(t *testing.T, object, jsonPath string) field {
 	return field{labkit.Start(t, c.kubectlPath, c.kubectlArgs("get", object, "--watch", "--request-timeout=0", "-o", "jsonpath="+jsonPath+`{"\n"}`)...)}
 }
 
