@@ -16,7 +16,7 @@ type APIServer struct {
 	Domain      string       // domain of services; empty means cluster.local
 	// EtcdServers are URLs such as https://10.90.0.11:2379. As with kubeadm, only the master's own etcd member
 	// is listed, so that adding a master does not reconfigure the others. If that member is down, the load
-	// balancer skips this API server.
+	// balancers end this API server's sessions, and drover's controller its other connections.
 	EtcdServers []string
 	// ShutdownDelay is how long a stopping API server continues to serve while /readyz already fails. It must
 	// be longer than the load balancers need to notice. 0 means 10 s, which is enough for drover's own load

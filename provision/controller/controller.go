@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/kubernetes/scheme"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/leaderelection"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
@@ -25,6 +26,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/controller/certificates"
+	"github.com/droverctl/drover/provision/controller/fence"
 	"github.com/droverctl/drover/provision/controller/kubeletserving"
 	"github.com/droverctl/drover/provision/controller/loadbalancer"
 	"github.com/droverctl/drover/provision/controller/loop"
@@ -68,7 +70,7 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("a certificate lifetime of %s is too short to renew in time: give %s or more", o.CertificateLifetime, least)
 	}
 	ctx = logr.NewContextWithSlogLogger(ctx, o.Log) // client-go logs there
-	api, err := connect(o.Kubeconfig)
+	api, config, err := connect(o.Kubeconfig)
 	if err != nil {
 		return diag.WithFix(fmt.Errorf("%s: %w", o.Kubeconfig, err), "`drover apply` writes this file and its certificate on the masters")
 	}
@@ -80,6 +82,10 @@ func Run(ctx context.Context, o Options) error {
 	env := loop.Env{
 		Resign: candidate.resign, API: api, Log: o.Log, Metrics: metrics,
 		Events: events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: manifests.ControllerName, Host: o.Host}),
+	}
+	fencing, err := fence.New(env, config)
+	if err != nil {
+		return err
 	}
 	health := newHealth(metrics, o.Version)
 	timer := snapshots.New(env, o.Snapshots)
@@ -109,6 +115,7 @@ func Run(ctx context.Context, o Options) error {
 	o.Log.Info("started", "version", o.Version)
 	var unelected sync.WaitGroup // on every master: without valid certificates there is no leader
 	unelected.Go(func() { certificates.New(env, o.CertificateLifetime).Run(ctx) })
+	unelected.Go(func() { fencing.Run(ctx) })
 	unelected.Go(func() { lead.whileFull(ctx, timer, etcdFull) })
 	ended := make(chan struct{})
 	go func() {
@@ -124,19 +131,20 @@ func Run(ctx context.Context, o Options) error {
 	return nil
 }
 
-// connect returns a client that has not connected yet.
-func connect(kubeconfig string) (kubernetes.Interface, error) {
+// connect returns a client that has not connected yet, and its configuration.
+func connect(kubeconfig string) (kubernetes.Interface, *rest.Config, error) {
 	file, err := clientcmd.LoadFromFile(kubeconfig)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	config, err := clientcmd.NewDefaultClientConfig(*file, nil).ClientConfig()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	config.UserAgent, config.ContentType = manifests.ControllerName, runtime.ContentTypeProtobuf
 	config.QPS, config.Burst = 50, 100 // a thousand requests that have waited for a controller take 20 seconds
-	return kubernetes.NewForConfig(config)
+	api, err := kubernetes.NewForConfig(config)
+	return api, config, err
 }
 
 // leader runs the loops that only the holder of the Lease runs.
