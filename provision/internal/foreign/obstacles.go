@@ -3,7 +3,6 @@ package foreign
 import (
 	"fmt"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -104,7 +103,9 @@ func (s Settings) Faults(c *inventory.Cluster) []Fault {
 func fault(c *inventory.Cluster, kind string, w []string) Fault {
 	switch kind {
 	case "route":
-		return routeFault(c, w)
+		if r, ok := ParseRoute(w); ok {
+			return r.Fault(c)
+		}
 	case "rule":
 		return ruleFault(c, w)
 	case "forwarding":
@@ -130,38 +131,6 @@ func fault(c *inventory.Cluster, kind string, w []string) Fault {
 
 // overlapCheck is the preflight check for networks of a host that overlap the cluster's.
 const overlapCheck = "network-overlap"
-
-// routeFault judges a line of `ip route`. Only a route that wins over Calico's route to a block harms: a longer
-// one, or an equal one without a metric, in a table that every packet consults.
-func routeFault(c *inventory.Cluster, w []string) Fault {
-	after := func(key string) string {
-		if i := slices.Index(w, key); i >= 0 && i+1 < len(w) {
-			return w[i+1]
-		}
-		return ""
-	}
-	kind, dest := "", w[0]
-	if _, ok := prefix(dest); !ok && len(w) > 1 {
-		kind, dest = w[0], w[1]
-	}
-	to, ok := prefix(dest)
-	switch table := after("table"); {
-	case !ok:
-	case kind == "local" && table == "local" && to.IsSingleIP():
-		return Fault{overlapCheck, fmt.Sprintf("the link %s has the address %s of the pod network, so a pod with it cannot be reached", after("dev"), dest),
-			fmt.Sprintf("run `ip address flush dev %s to %s`", host.Quote(after("dev")), dest)}
-	case table != "" || to.Bits() < c.Calico.BlockSize || to.Bits() == c.Calico.BlockSize && after("metric") != "":
-	default:
-		route := strings.TrimSpace(kind + " " + dest)
-		for _, key := range []string{"via", "dev", "metric"} { // without them, ip may delete Calico's route instead
-			if value := after(key); value != "" {
-				route += " " + key + " " + host.Quote(value)
-			}
-		}
-		return Fault{overlapCheck, fmt.Sprintf("the route %s is not Calico's, so pods at these addresses cannot be reached", route), "run `ip route del " + route + "`"}
-	}
-	return Fault{}
-}
 
 // ruleFault judges a line of `ip rule`, such as "100: from all to 10.100.0.0/16 prohibit". Only a rule that selects by
 // nothing but addresses, and names a part of the pod network, is sure to harm.

@@ -15,6 +15,8 @@ func TestWhichObstaclesHarm(t *testing.T) {
 		"route blackhole 10.100.2.5 ":                                               "ip route del blackhole 10.100.2.5",
 		"route 10.100.2.0/26 via 10.0.0.9 dev eth0 ":                                "ip route del 10.100.2.0/26 via 10.0.0.9 dev eth0",
 		"route 10.100.2.0/26 via 10.0.0.9 dev eth0 metric 100":                      "",
+		"route 10.100.2.5 dev if12 scope link":                                      "",
+		"route 10.100.2.5 dev ifb0 scope link":                                      "ip route del 10.100.2.5 dev ifb0",
 		"route blackhole 10.100.0.0/16":                                             "",
 		"route blackhole 10.100.2.5 table 77":                                       "",
 		"route local 10.100.2.5 dev lo table local proto kernel scope host":         "ip address flush dev lo to 10.100.2.5",

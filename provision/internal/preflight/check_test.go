@@ -97,6 +97,15 @@ func (w *world) member(host string) {
 	})
 }
 
+// routes adds lines of `ip route` to a host.
+func (w *world) routes(host, text string) {
+	more, err := survey.ParseRoutes(text)
+	if err != nil {
+		panic(err)
+	}
+	w.on(host, func(f *survey.Facts) { f.Routes = append(f.Routes, more...) })
+}
+
 func (w *world) disk(host, path string, change func(d *survey.Disk)) {
 	w.on(host, func(f *survey.Facts) {
 		for i := range f.Disks {

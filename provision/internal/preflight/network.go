@@ -70,24 +70,27 @@ func mtuDiffers(r checkInput) diag.Problems {
 }
 
 // networkOverlap reports host networks that overlap the pod or service CIDR. A less specific route through a gateway, such as the
-// default route, is harmless.
+// default route, is harmless. So is a route that drops pods' addresses and loses to Calico's. One that loses and leads
+// somewhere shows that others use the network: that stops a new host, but not a member, where `drover check` accepts it.
 func networkOverlap(c *inventory.Cluster, s subject) diag.Problems {
 	type network struct {
 		prefix netip.Prefix
 		what   string
 		near   bool // directly attached, not behind a gateway
+		loses  bool // a route that does not keep pods from being reached
+		drops  bool // a route that leads nowhere
 	}
 	var networks []network
 	for _, i := range s.facts.Interfaces {
 		for _, a := range i.Addresses {
 			if !isCalicoInterface(i.Name) && a.Addr().Is4() && !a.Addr().IsLoopback() {
-				networks = append(networks, network{a.Masked(), "on " + i.Name, true})
+				networks = append(networks, network{prefix: a.Masked(), what: "on " + i.Name, near: true})
 			}
 		}
 	}
 	for _, t := range s.facts.Routes {
-		if !isCalicoRoute(t) && t.To.Bits() > 0 && t.Proto != "kernel" { // kernel routes duplicate the interfaces' networks
-			networks = append(networks, network{t.To, routed(t), t.Via == ""})
+		if !t.IsCalicos() && t.To.Bits() > 0 && t.Proto != "kernel" { // kernel routes duplicate the interfaces' networks
+			networks = append(networks, network{t.To, routed(t), t.Via == "", t.Fault(c).Summary == "", t.Kind != ""})
 		}
 	}
 	var all diag.Problems
@@ -96,11 +99,16 @@ func networkOverlap(c *inventory.Cluster, s subject) diag.Problems {
 			attr   string
 			prefix netip.Prefix
 		}{{"pod_cidr", c.PodCIDR}, {"service_cidr", c.ServiceCIDR}} {
-			if !n.prefix.Overlaps(of.prefix) || !n.near && n.prefix.Bits() < of.prefix.Bits() {
+			loses := n.loses && of.prefix == c.PodCIDR
+			if !n.prefix.Overlaps(of.prefix) || !n.near && n.prefix.Bits() < of.prefix.Bits() || loses && n.drops {
 				continue
 			}
+			severity := diag.Error
+			if loses && s.member() {
+				severity = diag.Warning
+			}
 			all = append(all, diag.Problem{
-				Measured: n.prefix.String(), Wanted: fmt.Sprintf("nothing in %s", of.prefix),
+				Severity: severity, Measured: n.prefix.String(), Wanted: fmt.Sprintf("nothing in %s", of.prefix),
 				Summary: fmt.Sprintf("it has the network %s (%s), which overlaps %s %s", n.prefix, n.what, of.attr, of.prefix),
 				Fix:     fmt.Sprintf("choose a %s that nothing there uses, or take the network off the host", of.attr),
 				At:      c.Where.At(of.attr).Ptr(),
@@ -123,9 +131,6 @@ func routed(t survey.Route) string {
 
 // isCalicoInterface reports whether Calico created the interface for a pod.
 func isCalicoInterface(name string) bool { return strings.HasPrefix(name, "cali") }
-
-// isCalicoRoute reports whether Calico created the route: BIRD for an address block, or Felix for a pod.
-func isCalicoRoute(t survey.Route) bool { return t.Proto == "bird" || isCalicoInterface(t.Interface) }
 
 // dnsBroken reports an /etc/resolv.conf that pods cannot use, unless the kubelet is configured to use another file. It
 // also reports required names that the host cannot resolve.

@@ -290,6 +290,20 @@ func rows(nginx survey.Listener) map[string]row {
 				"FAIL network-overlap n1: it has the network 10.100.7.0/24 (a route), which overlaps pod_cidr 10.100.0.0/16",
 			},
 		},
+		"routes that lose to Calico's, and one that wins": {
+			change: func(w *world) {
+				w.c.Calico.BlockSize = 26
+				w.member("n2")
+				w.routes("m1", "blackhole 10.100.0.0/16\n10.100.135.135 dev if12 scope link")
+				w.routes("n1", "10.100.0.0/16 via 10.90.0.1 dev eth0")
+				w.routes("n2", "10.100.0.0/16 via 10.90.0.1 dev eth0\nblackhole 10.100.135.128/27")
+			},
+			want: []string{
+				"FAIL network-overlap n1: it has the network 10.100.0.0/16 (a route via 10.90.0.1 on eth0), which overlaps pod_cidr 10.100.0.0/16",
+				"FAIL network-overlap n2: it has the network 10.100.135.128/27 (a route), which overlaps pod_cidr 10.100.0.0/16",
+				"WARN network-overlap n2: it has the network 10.100.0.0/16 (a route via 10.90.0.1 on eth0), which overlaps pod_cidr 10.100.0.0/16",
+			},
+		},
 		"wider networks": {
 			change: func(w *world) {
 				w.on("n1", func(f *survey.Facts) {

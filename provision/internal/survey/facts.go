@@ -120,12 +120,7 @@ type Interface struct {
 }
 
 // Route is a line of the main routing table.
-type Route struct {
-	To        netip.Prefix `json:"to"` // 0.0.0.0/0 is the default
-	Via       string       `json:"via,omitempty"`
-	Interface string       `json:"interface,omitempty"`
-	Proto     string       `json:"proto,omitempty"`
-}
+type Route = foreign.Route
 
 // Listener is a listening TCP socket and its process.
 type Listener struct {

@@ -5,6 +5,9 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+
+	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/foreign"
 )
 
 // This file parses the output of ip(8).
@@ -66,51 +69,18 @@ func (p *parser) address(line string) error {
 	return nil
 }
 
-// route reads a line such as
-//
-//	10.100.2.0/26 via 10.90.0.12 dev eth0 proto bird
-//	blackhole 10.100.1.0/26 proto bird
-//
-// The continuation lines of a multipath route start with nexthop.
-func (p *parser) route(line string) error {
-	words := strings.Fields(line)
-	if words[0] == "nexthop" {
-		return nil
-	}
-	switch words[0] {
-	case "blackhole", "unreachable", "prohibit", "throw", "unicast":
-		words = words[1:]
-	case "local", "broadcast", "multicast": // covered by the interfaces' networks
-		return nil
-	}
-	if len(words) == 0 {
-		return fmt.Errorf("line %q", line)
-	}
-	var r Route
-	var err error
-	switch to := words[0]; {
-	case to == "default":
-		r.To = netip.PrefixFrom(netip.IPv4Unspecified(), 0)
-	case strings.Contains(to, "/"):
-		r.To, err = netip.ParsePrefix(to)
-	default:
-		var a netip.Addr
-		a, err = netip.ParseAddr(to)
-		r.To = netip.PrefixFrom(a, a.BitLen())
-	}
-	if err != nil {
-		return fmt.Errorf("line %q: %w", line, err)
-	}
-	for n, w := range words[:len(words)-1] {
-		switch w {
-		case "via":
-			r.Via = words[n+1]
-		case "dev":
-			r.Interface = words[n+1]
-		case "proto":
-			r.Proto = words[n+1]
+// ParseRoutes reads the output of `ip -4 route show`. The continuation lines of a multipath route start with a tab.
+func ParseRoutes(text string) ([]Route, error) {
+	all := []Route{}
+	err := host.EachLine(strings.ReplaceAll(text, "\n\t", " "), func(line string) error {
+		r, ok := foreign.ParseRoute(strings.Fields(line))
+		if !ok {
+			return fmt.Errorf("line %q", line)
 		}
-	}
-	p.Routes = append(p.Routes, r)
-	return nil
+		if r.Kind != "local" && r.Kind != "broadcast" && r.Kind != "multicast" { // covered by the interfaces' networks
+			all = append(all, r)
+		}
+		return nil
+	})
+	return all, err
 }

@@ -84,7 +84,7 @@ func (p *parser) section(name, body string) (err error) {
 	case "addresses":
 		return host.EachLine(body, p.address)
 	case "routes":
-		return host.EachLine(body, p.route)
+		p.Routes, err = ParseRoutes(body)
 	case "networkend": // printed only if the interfaces and routes could be listed
 		p.NetworkSeen = true
 	case "resolv":

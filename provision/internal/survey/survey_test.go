@@ -159,9 +159,9 @@ func TestParse(t *testing.T) {
 			Routes: []Route{
 				{To: prefix("0.0.0.0/0"), Via: "10.98.0.254", Interface: "eth0"},
 				{To: prefix("10.98.0.0/24"), Interface: "eth0", Proto: "kernel"},
-				{To: prefix("10.100.1.0/26"), Proto: "bird"},
+				{Kind: "blackhole", To: prefix("10.100.1.0/26"), Proto: "bird"},
 				{To: prefix("10.100.1.7/32"), Interface: "cali1"},
-				{To: prefix("10.5.0.0/16")},
+				{To: prefix("10.5.0.0/16"), Via: "10.98.0.1", Interface: "eth0"},
 			},
 			Listeners: []Listener{
 				{Address: socket("0.0.0.0:22"), PID: 77, Program: "sshd", Exe: "/usr/sbin/sshd", Unit: "ssh.service"},
