@@ -120,6 +120,9 @@ func (w *rendering) isAsAssumed() bool {
 	if none, _ := w.withoutController(); len(none) > 0 { // the first rendering has a controller on each master
 		return false
 	}
+	if len(w.reinstalled()) > 0 {
+		return false
+	}
 	if w.State.Etcd.Recovery.Latest.Number > 0 || len(w.bundle.Rotations()) > 0 { // the first rendering knows of neither
 		return false
 	}
@@ -143,9 +146,20 @@ func (w *rendering) inputs(away map[string]error) desired.Inputs {
 	if away != nil { // after the probes
 		in.Machine = func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory }
 		in.Installed, in.Upgrade, in.Declared = w.installed, w.Scope.Upgrade != nil, w.client.cluster
+		in.Reinstalled = w.reinstalled()
 		in.Interrupted = func(name string) bool { return versions.Interrupted(w.Cluster, w.State.Probes[name]) }
 	}
 	return in
+}
+
+// reinstalled returns the workers that have a Node of an earlier installation, and an empty machine.
+func (w *rendering) reinstalled() (names []string) {
+	for _, node := range w.State.API.Nodes {
+		if snap, probed := w.State.Probes[node.Name]; probed && !node.Master && !identity.HasNote(snap) && identity.PreviousNode(snap, node).Exists() {
+			names = append(names, node.Name)
+		}
+	}
+	return names
 }
 
 // installed returns the version of a program that a member of the cluster has, and the digest of its release.

@@ -63,6 +63,7 @@ type status struct {
 	etcdStarts atomic.Int64 // counts starts of its etcd
 	runsDNS    atomic.Bool  // a CoreDNS pod runs there, which is not so by default: see PlaceDNS
 	late       atomic.Int32 // number of queries that still find no routes to other nodes' pods
+	far        atomic.Bool  // it reaches the other hosts through a gateway
 }
 
 // The hardware of every simulated machine.

@@ -58,9 +58,15 @@ func (cp *controlPlane) Annotations(name string) map[string]any {
 // calls.
 func (ms *machines) DelayRoutes(name string, queries int) { ms.Host(name).late.Store(int32(queries)) }
 
+// PutBehindGateway makes `ip route` on the host show a gateway between it and all others.
+func (h *Host) PutBehindGateway() { h.far.Store(true) }
+
 // routes simulates `ip route`. While DelayRoutes withholds the routes, the Node must be excluded from load
 // balancing, or it would receive service traffic that it cannot forward. Otherwise the test fails.
-func (h *Host) routes(*hosttest.State, hosttest.Call) host.Result {
+func (h *Host) routes(_ *hosttest.State, c hosttest.Call) host.Result {
+	if h.far.Load() && slices.Contains(c.Argv, "main") {
+		return host.Result{Stdout: []byte("default via 10.64.0.254 dev eth0 \n")}
+	}
 	if h.late.Add(-1) >= 0 {
 		if at := h.fleet.Nodes()[h.Name]; !strings.Contains(at, "excluded") {
 			h.fleet.tb.Errorf("%s is in service (%q) and has no routes to pods on other nodes", h.Name, at)

@@ -181,7 +181,7 @@ func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 	for name, a := range load.HeldOn() {
 		in.HeldOn[name] = *amount(a)
 	}
-	var silent []string // inventory hosts whose kubelet sends no heartbeats
+	var silent, held []string // inventory hosts whose kubelet sends no heartbeats, and those that are not verified yet
 	rooms := load.Rooms()
 	for i := range placed.Nodes {
 		name := placed.Nodes[i].Name
@@ -191,8 +191,10 @@ func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 		}
 		f := in.Hosts[name]
 		_, named := in.Cluster.Host(name)
-		if f.Silent = r.Silent; r.Silent && named {
+		if f.NoRoom = r.Silent || r.Held; r.Silent && named {
 			silent = append(silent, name)
+		} else if r.Held && named {
+			held = append(held, name)
 		}
 		f.Huge = r.Huge
 		f.Allocatable = amount(r.Allocatable)
@@ -204,6 +206,9 @@ func addLoad(in *capacity.Inputs, load kube.Load) (warnings []string) {
 	}
 	if slices.Sort(silent); len(silent) > 0 {
 		warnings = append(warnings, "nodes without a kubelet heartbeat count as having no room: "+strings.Join(silent, ", "))
+	}
+	if slices.Sort(held); len(held) > 0 {
+		warnings = append(warnings, "new nodes count as having no room until they are verified: "+strings.Join(held, ", "))
 	}
 	return warnings
 }

@@ -21,12 +21,14 @@ func TestWhatTheClusterSaysOfNodes(t *testing.T) {
 			Capacity: all, Allocatable: all, Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: ready}},
 		}}
 	}
-	in := capacity.Inputs{Cluster: &inventory.Cluster{KubeNodes: []inventory.Host{{Name: "n1"}, {Name: "n2"}}}, Hosts: map[string]capacity.HostFacts{}}
-	warnings := addLoad(&in, kube.Load{Nodes: []corev1.Node{node("n1", corev1.ConditionTrue), node("n2", corev1.ConditionUnknown), node("stranger", corev1.ConditionUnknown)}})
-	if want := []string{"nodes without a kubelet heartbeat count as having no room: n2"}; !slices.Equal(warnings, want) {
+	in := capacity.Inputs{Cluster: &inventory.Cluster{KubeNodes: []inventory.Host{{Name: "n1"}, {Name: "n2"}, {Name: "n3"}}}, Hosts: map[string]capacity.HostFacts{}}
+	held := node("n3", corev1.ConditionTrue)
+	held.Spec.Taints = []corev1.Taint{{Key: kube.HoldTaint}}
+	warnings := addLoad(&in, kube.Load{Nodes: []corev1.Node{held, node("n1", corev1.ConditionTrue), node("n2", corev1.ConditionUnknown), node("stranger", corev1.ConditionUnknown)}})
+	if want := []string{"nodes without a kubelet heartbeat count as having no room: n2", "new nodes count as having no room until they are verified: n3"}; !slices.Equal(warnings, want) {
 		t.Errorf("%q", warnings)
 	}
-	if n1, n2 := in.Hosts["n1"], in.Hosts["n2"]; n1.Silent || !n2.Silent || n1.Huge != 1<<30 || n1.Memory != 8<<30 {
+	if n1, n2 := in.Hosts["n1"], in.Hosts["n2"]; n1.NoRoom || !n2.NoRoom || !in.Hosts["n3"].NoRoom || n1.Huge != 1<<30 || n1.Memory != 8<<30 {
 		t.Errorf("%+v, %+v", n1, n2)
 	}
 }

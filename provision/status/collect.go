@@ -80,6 +80,7 @@ func (o *Observation) Status(ctx context.Context) Status {
 		out.Hosts[i].Network, out.Hosts[i].UnreachedAPIs = network[h.Name], unreached[h.Name]
 	}
 	out.Inventory, out.running = o.differences(ctx), append(o.runningProblems(), unserved...)
+	out.running = append(out.running, o.markHeld(ctx, out.Hosts)...)
 	out.Problems = out.findProblems().lines()
 	return out
 }

@@ -80,7 +80,8 @@ const NoNode = "has no Node object"
 type NodeStatus struct {
 	Ready    bool   `json:"ready"`
 	Cordoned bool   `json:"cordoned,omitempty"`
-	Why      string `json:"why,omitempty"` // why it is not ready
+	Held     bool   `json:"held,omitempty"` // it is new, and takes no pods until it is verified
+	Why      string `json:"why,omitempty"`  // why it is not ready
 	// CertificateRequests counts the requests of its kubelet that were not issued, while it waits for a certificate.
 	CertificateRequests int `json:"certificate_requests,omitempty"`
 }

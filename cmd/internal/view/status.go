@@ -81,6 +81,9 @@ func hostRow(s status.Status, i int) (row string, well bool) {
 	case !h.Node.Ready:
 		node = "NOT READY"
 	}
+	if h.Node.Held {
+		node += ", HELD"
+	}
 	if h.Node.Cordoned {
 		node += ", cordoned"
 	}
@@ -105,7 +108,7 @@ func hostRow(s status.Status, i int) (row string, well bool) {
 	// Network is why the host's calico-node pod is not ready. UnreachedAPIs are the masters whose running API
 	// server the host cannot connect to.
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", role, node, active, soonest(h.Certificates), sessions),
-		h.Node.Ready && h.Network == "" && len(h.UnreachedAPIs) == 0 && up == units && bgpHealthy && lasting(h.Certificates)
+		h.Node.Ready && !h.Node.Held && h.Network == "" && len(h.UnreachedAPIs) == 0 && up == units && bgpHealthy && lasting(h.Certificates)
 }
 
 // soonest describes the certificate that expires first, or its defect (Why). certs is sorted by expiry.

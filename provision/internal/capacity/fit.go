@@ -67,7 +67,7 @@ func fitOf(nodes []placement.Node, workloads []placement.Workload, whose string,
 func (in Inputs) nodes(hosts []inventory.Host, live bool) []placement.Node {
 	var out []placement.Node
 	for _, h := range in.known(hosts) {
-		if in.Hosts[h.Name].Silent { // its kubelet sends no heartbeats
+		if in.Hosts[h.Name].NoRoom {
 			continue
 		}
 		all, left := in.allocatable(h)

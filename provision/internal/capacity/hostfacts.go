@@ -29,8 +29,8 @@ type HostFacts struct {
 	Reckoned Reckoning
 	// Huge is the memory in huge pages, in bytes. It is not allocatable, in addition to the reservations.
 	Huge int64
-	// Silent means that its kubelet sends no heartbeats, so that no pod can be scheduled there.
-	Silent bool
+	// NoRoom means that no pod can be scheduled there: its kubelet sends no heartbeats, or it is new and not verified.
+	NoRoom bool
 }
 
 // Reckoning selects how the allocatable resources of a host are computed.
@@ -110,10 +110,9 @@ func (in Inputs) known(hosts []inventory.Host) []inventory.Host {
 	return out
 }
 
-// taintUnreachable returns the inputs with a taint on the hosts that send no heartbeats. They remain members, but
-// have no room for pods.
+// taintUnreachable returns the inputs with a taint on the hosts with NoRoom. They remain members.
 func (in Inputs) taintUnreachable() Inputs {
-	silent := func(h inventory.Host) bool { return in.Hosts[h.Name].Silent }
+	silent := func(h inventory.Host) bool { return in.Hosts[h.Name].NoRoom }
 	if !slices.ContainsFunc(in.Cluster.Hosts(), silent) {
 		return in
 	}

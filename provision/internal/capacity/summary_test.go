@@ -31,7 +31,7 @@ func TestWhatIsTakenOfADomain(t *testing.T) {
 func TestSilentHostHasNoRoom(t *testing.T) {
 	in := roomy(abc(), 3)
 	f := in.Hosts["n1"]
-	f.Silent = true
+	f.NoRoom = true
 	in.Hosts["n1"] = f
 	s := Summarize(in, Place(in))
 	if s.Nodes != 3 || s.Allocatable == nil || s.Allocatable.Hosts != 2 {

@@ -85,7 +85,7 @@ func tier1Rows() []row1 {
 	}
 	cores := func(n int) func(*HostFacts) { return func(f *HostFacts) { f.CPUs = n } }
 	silent := func(f *HostFacts) {
-		f.Silent, f.Allocatable = true, &Amount{16_000, 64 << 30}
+		f.NoRoom, f.Allocatable = true, &Amount{16_000, 64 << 30}
 		f.Node = &placement.Node{Labels: map[string]string{"kubernetes.io/os": "linux"}}
 	}
 	memory := func(n int64) func(*HostFacts) { return func(f *HostFacts) { f.Memory = n } }

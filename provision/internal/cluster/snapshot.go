@@ -122,9 +122,9 @@ func (a *Client) ObserveNode(ctx context.Context, want kube.Node) (kube.Observat
 }
 
 // Unverified reports whether a new node has yet to pass drover's check with a test pod, and whether it is
-// excluded from announcing Service addresses until then. A Node that does not exist counts as unverified,
+// held until then (kube.HoldTaint). A Node that does not exist counts as unverified,
 // because it is about to be created.
-func (a *Client) Unverified(ctx context.Context, name string) (unverified, excluded bool, err error) {
+func (a *Client) Unverified(ctx context.Context, name string) (unverified, held bool, err error) {
 	var nodes kube.Nodes
 	if a.snapshot == nil { // read only this node
 		api, err := a.API(ctx)
@@ -132,10 +132,10 @@ func (a *Client) Unverified(ctx context.Context, name string) (unverified, exclu
 			return false, false, err
 		}
 		nodes, err = api.GetNode(ctx, name)
-		return nodes[name] == nil || nodes.Unverified(name), nodes.Excluded(name), err
+		return nodes[name] == nil || nodes.Unverified(name), nodes.Held(name), err
 	}
 	nodes, err = a.allNodes(ctx)
-	return nodes[name] == nil || nodes.Unverified(name), nodes.Excluded(name), err
+	return nodes[name] == nil || nodes.Unverified(name), nodes.Held(name), err
 }
 
 // NodeStates returns the states of all nodes.

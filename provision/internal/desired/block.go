@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/calico"
@@ -60,7 +62,7 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 	return resource.Step{
 		ID: verifyNodeID(h), Needs: needs, Want: plan.State{"block": "there"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			if replaced && !proven {
+			if (replaced || slices.Contains(b.Reinstalled, h.Name)) && !proven {
 				return nil, nil // an existing block belongs to the previous machine
 			}
 			blocks, err := seen.Cluster.Blocks(ctx)
@@ -71,9 +73,9 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 			if err != nil {
 				return nil, err
 			}
-			var wanted, aside bool // the node still needs the test; until then it announces no Service addresses
-			if !proven {           // if this run verified the node, there is no need to read the result back
-				if wanted, aside, err = seen.Cluster.Unverified(ctx, h.Name); err != nil {
+			var wanted, held bool // the node still needs the test; until then it is out of service
+			if !proven {          // if this run verified the node, there is no need to read the result back
+				if wanted, held, err = seen.Cluster.Unverified(ctx, h.Name); err != nil {
 					return nil, err
 				}
 			}
@@ -81,8 +83,8 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 			switch {
 			case left[h.Name]:
 				state["proof"] = "left by an interrupted run"
-			case wanted && aside:
-				state["block"] = "not verified: no pod on the node has answered yet; until then it has no service addresses"
+			case wanted && held:
+				state["block"] = "not verified: no pod on the node has answered yet; until then it has no service addresses and takes no pods"
 			case wanted:
 				state["block"] = "not verified: no pod on the node has answered yet"
 			}
@@ -114,11 +116,15 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 			}, w.Waiting)
 			if err == nil && !b.NewCluster() { // in a new cluster, the other pods are not running yet
 				if err = waitForAnswer(ctx, w, pod); err == nil {
-					err = includeInServices(ctx, w, h, forwarding)
+					err = checkRouting(ctx, w, h, forwarding)
 				}
 			}
 			if err != nil && ctx.Err() == nil { // collect the pod's events and logs before it is deleted
 				err = fmt.Errorf("%w\n%s", err, evidence.Pod(ctx, api, pod.GetNamespace(), pod.GetName()))
+				err = b.blameGateway(ctx, w, h, err)
+			}
+			if err == nil && !b.NewCluster() {
+				err = admit(ctx, w, h.Name)
 			}
 			if terr := finishVerification(context.WithoutCancel(ctx), api, pod, h.Name, err == nil); err == nil {
 				err = terr
@@ -129,8 +135,31 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 	}
 }
 
+// admit lets a node that has passed its test take pods and announce Service addresses.
+func admit(ctx context.Context, w resource.Env, name string) error {
+	return wait.For(ctx, wait.Condition{
+		What: "the API to put " + name + " in service", Limit: nodeLimit, Obstacle: w.NoWrites,
+		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error { return api.Admit(ctx, name) }),
+	}, w.Waiting)
+}
+
+// blameGateway adds the likely cause and its fix to a test that got no answer, if the node is behind a gateway.
+func (b *builder) blameGateway(ctx context.Context, w resource.Env, h inventory.Host, failed error) error {
+	shell, err := w.Host(h.Name)
+	if err != nil || !errors.Is(failed, reach.ErrNoAnswer) {
+		return failed
+	}
+	gateway, _ := evidence.FindGateway(ctx, shell, b.Cluster, h)
+	if gateway == nil {
+		return failed
+	}
+	blocks, _ := w.Cluster.Blocks(ctx) // they are only an example
+	return diag.WithFix(fmt.Errorf("%w\n%s stays out of service: %s", failed, h.Name, gateway.Cause()), gateway.Fix(blocks.Announced(h.Name)))
+}
+
 // verifyNeeds returns the dependencies of a node's verification. In an existing cluster, a node that
-// does not become Ready does not delay the others.
+// does not become Ready does not delay the others. gateWorkloads must not be among them: a pod of CoreDNS may be
+// waiting for this node.
 func (b *builder) verifyNeeds(h inventory.Host) []plan.ID {
 	if b.NewCluster() {
 		return []plan.ID{resource.GateID(gateNodes)}

@@ -14,7 +14,11 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/calico"
+	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/evidence"
 	"github.com/droverctl/drover/provision/internal/foreign"
+	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/reach"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
@@ -87,6 +91,45 @@ func (f forwardingTest) once(ctx context.Context, w resource.Env, h inventory.Ho
 	return "", fmt.Errorf("%s. Most likely a forward chain of its firewall drops them: look at `iptables -S FORWARD` and `nft list chains` on %s, "+
 		"accept traffic from and to %s there, and run drover again. If only a firewall between the hosts blocks this test, waive %q for %[2]s",
 		failed, h.Name, f.cluster.PodCIDR, foreign.ForwardCheck)
+}
+
+// gatewayConnections is how many connections in a row must pass a gateway. kube-proxy picks a pod at random for each, so
+// one of two pods is overlooked once in 65,536 rounds.
+const gatewayConnections = 16
+
+// throughGateway waits until h, if it is behind a gateway, reaches the Service's pods. That its test pod answers shows
+// only the gateway's route to h, and a master on the other side cannot send requests through h.
+func (f forwardingTest) throughGateway(ctx context.Context, w resource.Env, h inventory.Host) error {
+	shell, err := w.Host(h.Name)
+	if err != nil {
+		return err
+	}
+	if gateway, err := evidence.FindGateway(ctx, shell, f.cluster, h); gateway == nil {
+		return err
+	}
+	dialer, able := shell.(reach.Host)
+	if !able {
+		return fmt.Errorf("the connection to %s opens no tunnels", h.Name)
+	}
+	return wait.For(ctx, wait.Condition{
+		What: h.Name + " to reach the pods of the service kube-dns", Limit: answerLimit, Every: time.Second,
+		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
+			if by, err := blockingNetworkPolicy(ctx, api); by != "" || err != nil {
+				return err // waitForAnswer has told of the policy
+			}
+			for range gatewayConnections { // without a ready pod, kube-proxy refuses them, which is an answer
+				err := reach.Answers(ctx, dialer.DialContext, f.service)
+				if tunnel := (*host.TunnelError)(nil); errors.As(err, &tunnel) && tunnel.Forbidden {
+					w.AddNote(fmt.Sprintf("not verified: that %s reaches pods through its gateway, because its sshd forwards no connections", h.Name))
+					return nil
+				}
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		}),
+	}, w.Waiting)
 }
 
 // forwarded is what came of the requests through a node.

@@ -86,6 +86,8 @@ type Joins struct {
 	StaleLearners []etcd.Member
 	// Former are the previous machines of workers, by the name that a new machine takes over.
 	Former map[string]cluster.Machine
+	// Reinstalled are the workers whose machine is empty, although a kubelet has reported to their Node.
+	Reinstalled []string
 	// Recovery is the latest recovery of etcd, and Returned are the masters that it lost and that are back with their
 	// data. Cluster does not contain them.
 	Recovery identity.Recovery

@@ -220,6 +220,9 @@ func nodeID(h inventory.Host) plan.ID { return plan.NewID(plan.ClusterHost, "nod
 func (b *builder) nodeObject(h inventory.Host) resource.Step {
 	// A new worker is Unverified until a test pod has run on it.
 	want := kube.Node{Name: h.Name, Arch: "amd64", Labels: maps.Clone(h.Labels), Unverified: h.Role == inventory.RoleNode}
+	if slices.Contains(b.Reinstalled, h.Name) {
+		want.Held, want.Anew = true, true
+	}
 	if want.Labels == nil {
 		want.Labels = map[string]string{}
 	}
@@ -251,9 +254,9 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 		},
 		Perform: func(ctx context.Context, w resource.Env, c plan.Change) error {
 			want := want
-			// Until it is verified, a new node announces no Service addresses. That is not needed in a new cluster,
-			// which has no clients yet.
-			want.Excluded = !b.NewCluster()
+			// Until it is verified, a new node takes no pods and announces no Service addresses. That is not needed in a
+			// new cluster, which has no clients yet.
+			want.Held = !b.NewCluster()
 			err := wait.For(ctx, wait.Condition{
 				What: "the API to accept Node " + h.Name, Limit: nodeLimit, Obstacle: w.NoWrites,
 				Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {

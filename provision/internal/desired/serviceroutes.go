@@ -15,10 +15,10 @@ import (
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 
-// includeInServices lets a new node announce Service addresses over BGP. The node then receives client
-// connections and forwards them to pods on any node, so this first waits until it has routes to the pods of all
+// checkRouting tests that a new node can announce Service addresses over BGP. The node then receives client
+// connections and forwards them to pods on any node, so this waits until it has routes to the pods of all
 // other nodes, and is seen to forward requests. Routes that the masters also lack are reported but not waited for.
-func includeInServices(ctx context.Context, w resource.Env, h inventory.Host, forwarding forwardingTest) error {
+func checkRouting(ctx context.Context, w resource.Env, h inventory.Host, forwarding forwardingTest) error {
 	name := h.Name
 	var nobodys []string // pod networks to which no master has a route either
 	err := wait.For(ctx, wait.Condition{
@@ -34,14 +34,10 @@ func includeInServices(ctx context.Context, w resource.Env, h inventory.Host, fo
 	if len(nobodys) > 0 {
 		w.AddNote(fmt.Sprintf("not verified: neither %s nor a master has a route to %s", name, strings.Join(nobodys, ", ")))
 	}
-	if err := forwarding.run(ctx, w, h); err != nil {
+	if err := forwarding.throughGateway(ctx, w, h); err != nil {
 		return err
 	}
-	api, err := w.Cluster.API(ctx)
-	if err != nil {
-		return err
-	}
-	return api.Include(ctx, name)
+	return forwarding.run(ctx, w, h)
 }
 
 // missingRoutes returns an error if a node lacks a route to a pod network that a master has. Networks to

@@ -122,14 +122,10 @@ func (c *Client) Exclude(ctx context.Context, name string) error {
 	}})
 }
 
-// Include reverts Exclude. It does nothing unless drover set the label.
+// Include reverts Exclude. It does nothing unless ExcludedByDrover.
 func (c *Client) Include(ctx context.Context, name string) error {
-	n, err := c.typed.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) || err == nil && n.Annotations[excludedAnnotation] == "" {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("get Node %s: %w", name, err)
+	if ours, err := c.ExcludedByDrover(ctx, name); err != nil || !ours {
+		return err
 	}
 	return c.patchUse(ctx, name, map[string]any{"metadata": map[string]any{
 		"labels":      map[string]any{corev1.LabelNodeExcludeBalancers: nil},
@@ -137,7 +133,8 @@ func (c *Client) Include(ctx context.Context, name string) error {
 	}})
 }
 
-// ExcludedByDrover reports whether drover stopped a node from announcing Service addresses.
+// ExcludedByDrover reports whether drover stopped a node from announcing Service addresses. The hold of a new node
+// does not count: only Admit ends that.
 func (c *Client) ExcludedByDrover(ctx context.Context, name string) (bool, error) {
 	n, err := c.typed.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
@@ -146,7 +143,7 @@ func (c *Client) ExcludedByDrover(ctx context.Context, name string) (bool, error
 	if err != nil {
 		return false, fmt.Errorf("get Node %s: %w", name, err)
 	}
-	return n.Annotations[excludedAnnotation] != "", nil
+	return n.Annotations[excludedAnnotation] != "" && !held(n), nil
 }
 
 // patchUse applies a JSON merge patch to a Node. A nil value deletes a field.

@@ -23,9 +23,10 @@ type Node struct {
 	Taints []corev1.Taint
 	// Annotations are set in addition to those in which drover records what it manages.
 	Annotations map[string]string `json:",omitempty"`
-	// Unverified marks a Node on which drover has yet to reach a test pod over the network. Excluded adds a label that
-	// keeps the node from announcing Service addresses over BGP until then. Both only matter when the Node is created.
-	Unverified, Excluded bool `json:"-"`
+	// Unverified marks a Node on which drover has yet to reach a test pod over the network. Held keeps pods and Service
+	// addresses off it until then. Both only matter when the Node is created, or with Anew, which says that an empty
+	// machine takes it over.
+	Unverified, Held, Anew bool `json:"-"`
 }
 
 // drover records in annotations which labels, annotations and taints it set, to distinguish them from
@@ -223,6 +224,9 @@ func (n Node) mergeInto(have *corev1.Node) *corev1.Node {
 	}
 	slices.Sort(ids)
 	out.Annotations[managedTaints] = strings.Join(ids, ",")
+	if n.Anew {
+		n.markUnverified(out)
+	}
 	return out
 }
 

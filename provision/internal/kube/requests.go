@@ -62,6 +62,7 @@ type NodeRoom struct {
 	Capacity, Allocatable Amount
 	Huge                  int64 // bytes of memory reserved as huge pages; pods cannot request them as memory
 	Silent                bool  // its kubelet does not report its status
+	Held                  bool  // it has HoldTaint
 }
 
 // Rooms returns the capacity of each node whose kubelet has reported it.
@@ -73,7 +74,7 @@ func (l Load) Rooms() map[string]NodeRoom {
 		if a.CPU <= 0 || a.Memory <= 0 {
 			continue
 		}
-		r := NodeRoom{Capacity: amountOf(n.Status.Capacity), Allocatable: a, Silent: !kubeletAlive(n)}
+		r := NodeRoom{Capacity: amountOf(n.Status.Capacity), Allocatable: a, Silent: !kubeletAlive(n), Held: held(n)}
 		for name, q := range n.Status.Capacity {
 			if strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) {
 				r.Huge += q.Value()

@@ -49,7 +49,7 @@ func TestNodeThatIsMadeWaitsForItsProof(t *testing.T) {
 	}
 }
 
-// A Node that is created excluded has no service addresses until Include. An exclusion by the
+// A Node that is created held has no pods and no service addresses until Admit. An exclusion by the
 // inventory stays.
 func TestNodeThatIsMadeAside(t *testing.T) {
 	c := admin(t)
@@ -57,29 +57,32 @@ func TestNodeThatIsMadeAside(t *testing.T) {
 	aside := func(name string) string {
 		t.Helper()
 		use, err := c.NodeState(t.Context(), name)
-		ours, oerr := c.ExcludedByDrover(t.Context(), name)
+		node, oerr := c.GetNode(t.Context(), name)
 		if err != nil || oerr != nil {
 			t.Error(err, oerr)
 		}
-		return fmt.Sprintf("unserving %v, by drover %v", use.Excluded, ours)
+		return fmt.Sprintf("unserving %v, held %v", use.Excluded, node.Held(name))
 	}
-	n := Node{Name: "aside", Unverified: true, Excluded: true}
-	own := Node{Name: "aside-by-itself", Labels: map[string]string{label: ""}, Unverified: true, Excluded: true}
+	n := Node{Name: "aside", Unverified: true, Held: true}
+	own := Node{Name: "aside-by-itself", Labels: map[string]string{label: ""}, Unverified: true, Held: true}
 	for _, n := range []Node{n, own} {
 		applyNode(t, c, n)
 		wantState(t, observeNode(t, c, n), AsWanted)
 	}
-	if got := aside(n.Name); got != "unserving true, by drover true" {
+	if err := c.Include(t.Context(), n.Name); err != nil {
+		t.Fatal(err)
+	}
+	if got := aside(n.Name); got != "unserving true, held true" {
 		t.Error(got)
 	}
 	for _, n := range []Node{n, own} {
-		if err := c.Include(t.Context(), n.Name); err != nil {
+		if err := c.Admit(t.Context(), n.Name); err != nil {
 			t.Fatal(err)
 		}
 		applyNode(t, c, n)
 		wantState(t, observeNode(t, c, n), AsWanted)
 	}
-	if got := aside(n.Name); got != "unserving false, by drover false" {
+	if got := aside(n.Name); got != "unserving false, held false" {
 		t.Error(got)
 	}
 	node, err := c.typed.CoreV1().Nodes().Get(t.Context(), own.Name, metav1.GetOptions{})

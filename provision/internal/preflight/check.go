@@ -74,6 +74,7 @@ var checks = []struct {
 	{"mac-twice", macTwice},
 	{"hostname-twice", hostnameTwice},
 	{"address-absent", each(addressAbsent)},
+	{gatewayCheck, behindGateway},
 	{"mtu-differs", mtuDiffers},
 	{"network-overlap", each(networkOverlap)},
 	{"dns-broken", each(dnsBroken)},

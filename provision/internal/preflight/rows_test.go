@@ -270,6 +270,14 @@ func rows(nginx survey.Listener) map[string]row {
 		"a network that could not be looked at": {
 			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.Interfaces, f.NetworkSeen = nil, false }) },
 		},
+		"a node behind a gateway": {
+			change: func(w *world) { w.far("n2") },
+			want:   []string{"FAIL behind-gateway n2: it reaches m1, n1 through the gateway 10.90.0.1: its pods are cut off unless that routes the pods' network"},
+		},
+		"a member behind a gateway": {
+			change: func(w *world) { w.far("n2"); w.member("m1"); w.member("n1"); w.member("n2") },
+			want:   []string{"WARN behind-gateway n2: it reaches m1 through the gateway 10.90.0.1: its pods are cut off unless that routes the pods' network"},
+		},
 		"MTUs": {
 			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.Interfaces[1].MTU = 9000 }) },
 			want:   []string{"WARN mtu-differs n1: its interface eth0 has an MTU of 9000, where most hosts have 1500: large packets between them may be dropped silently"},

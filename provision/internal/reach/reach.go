@@ -197,6 +197,9 @@ func try(ctx context.Context, dial func(ctx context.Context, network, addr strin
 	return "", err
 }
 
+// ErrNoAnswer is in the error of Answers if the test was run, and failed.
+var ErrNoAnswer = errors.New("does not answer")
+
 // Answers returns nil if a machine responds at the address, even by refusing the connection.
 func Answers(ctx context.Context, dial func(ctx context.Context, network, addr string) (net.Conn, error), at netip.AddrPort) error {
 	outcome, err := try(ctx, dial, at)
@@ -206,7 +209,7 @@ func Answers(ctx context.Context, dial func(ctx context.Context, network, addr s
 	case outcome == preflight.Connected, outcome == preflight.Refused:
 		return nil
 	}
-	return fmt.Errorf("%s does not answer: %s", at.Addr(), outcome)
+	return fmt.Errorf("%s %w: %s", at.Addr(), ErrNoAnswer, outcome)
 }
 
 // Silent reports whether a connection to the address times out. An error means that the test could not be run.

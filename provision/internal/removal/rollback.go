@@ -46,6 +46,7 @@ func Emptying(node string, stuck IfStuck) Leaving {
 type Left struct {
 	Exists bool     // its Node still exists
 	Kept   []string // what keeps it out of service, such as "cordoned"; empty if nothing does
+	Held   bool     // it is new, and takes no pods before it is verified
 }
 
 // Observe reads the state of the node.
@@ -58,8 +59,12 @@ func (l Leaving) Observe(ctx context.Context, access *cluster.Client) (Left, err
 	if err != nil || !l.Same(state) {
 		return Left{}, err
 	}
+	_, held, err := access.Unverified(ctx, l.Name)
+	if err != nil {
+		return Left{}, err
+	}
 	by, err := api.ExcludedByDrover(ctx, l.Name)
-	left := Left{Exists: true}
+	left := Left{Exists: true, Held: held}
 	if state.Cordoned {
 		left.Kept = append(left.Kept, "cordoned")
 	}
@@ -90,6 +95,8 @@ func (l Leaving) Rollback(ctx context.Context, access *cluster.Client, begun boo
 		return fmt.Sprintf("%s %s, and its state could not be read: %v%s", l.Name, not, err, failed)
 	case !left.Exists:
 		return ""
+	case len(left.Kept) == 0 && left.Held:
+		return fmt.Sprintf("%s %s, and is still held until its pod network is verified%s", l.Name, not, failed)
 	case len(left.Kept) == 0:
 		return fmt.Sprintf("%s %s, and takes pods%s%s", l.Name, not, again, failed)
 	case !begun:

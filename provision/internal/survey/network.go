@@ -84,3 +84,18 @@ func ParseRoutes(text string) ([]Route, error) {
 	})
 	return all, err
 }
+
+// Gateway returns the gateway through which routes lead to an address, or "" if they lead there directly or not at all.
+// Of equally long routes the first counts: ip lists them by their metrics.
+func Gateway(routes []Route, to netip.Addr) string {
+	via, longest := "", -1
+	for _, r := range routes {
+		if r.To.Bits() > longest && r.To.Contains(to) {
+			via, longest = r.Via, r.To.Bits()
+		}
+	}
+	if via != "" && via == to.String() {
+		return ""
+	}
+	return via
+}

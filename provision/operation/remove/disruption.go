@@ -71,8 +71,8 @@ func (r *removing) noRoom(names []string) diag.Problems {
 		text := "by their requests, these pods would find no room: " + listing.Short(missing, 10)
 		out = append(out, diag.Problem{Summary: text, Override: "--without-room"})
 	}
-	// Only workers announce Service routes. n.Ended means that an earlier run has already deleted the Node object.
-	announces := func(n removal.Node) bool { return !n.Master && !n.Ended }
+	// Only verified workers announce Service routes. n.Ended means that an earlier run has already deleted the Node object.
+	announces := func(n removal.Node) bool { return !n.Master && !n.Ended && !load.Held(n.Name) }
 	if slices.ContainsFunc(r.p.Leaving, announces) && !load.Serves(names...) {
 		out = append(out, diag.Problem{Summary: "no other kube-node is Ready and takes pods, so nothing would announce the services", Override: "--without-room"})
 	}

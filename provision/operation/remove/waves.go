@@ -12,7 +12,22 @@ func (r *removing) waves() [][]string {
 	if r.fits(r.Names) { // the usual case, which needs only one scheduling simulation
 		return [][]string{r.Names}
 	}
-	return waves(r.Names, r.fits)
+	all := waves(r.Names, r.fits)
+	// The room that is missing may be that of nodes whose replacement was interrupted. They run no pods, so they go
+	// first. Each later wave is checked when its turn comes.
+	load := r.in.Observed.API.Load
+	var idle, busy []string
+	for _, name := range r.Names {
+		if load.Held(name) || !load.KubeletAlive(name) {
+			idle = append(idle, name)
+		} else {
+			busy = append(busy, name)
+		}
+	}
+	if len(all) > 1 || len(idle) == 0 {
+		return all
+	}
+	return append([][]string{idle}, waves(busy, func(wave []string) bool { return len(wave) == 1 || r.fits(wave) })...)
 }
 
 // fits reports whether the named nodes can be out of service at the same time: their pods fit elsewhere, and
