@@ -57,8 +57,8 @@ type Lock struct {
 type LockBasis interface {
 	// lockMasters returns the masters that store the lock.
 	lockMasters(*Client) lock.Fleet
-	// lastHolder returns what the observation showed about the latest holder of the lock.
-	lastHolder(*Client) lock.Observation
+	// lastHolder returns what masters and hosts showed about the latest holder of the lock.
+	lastHolder(context.Context, *Client) lock.Observation
 }
 
 // Lock acquires the fleet lock. The caller releases it.
@@ -67,7 +67,7 @@ func (c *Client) Lock(ctx context.Context, basis LockBasis, r LockRequest) (*Loc
 	claim.Since, claim.Inventory = c.options.Now(), digestOf(c.cluster)
 	masters := basis.lockMasters(c)
 	masters.TTL = r.Lease
-	lease, err := masters.Acquire(ctx, lock.Request{Claim: claim, Observed: basis.lastHolder(c), Wait: r.Wait, Break: r.Break, Waiting: r.Waiting})
+	lease, err := masters.Acquire(ctx, lock.Request{Claim: claim, Observed: basis.lastHolder(ctx, c), Wait: r.Wait, Break: r.Break, Waiting: r.Waiting})
 	if few := (*LockNoQuorumError)(nil); r.Without && errors.As(err, &few) {
 		lease, err = lock.Unfenced(ctx, claim), nil
 	}
@@ -93,6 +93,16 @@ func (l *Lock) Context() context.Context { return l.lease.Context() }
 // Stale reports whether another run may have changed the cluster since the plan was made. The plan is current if no
 // other run has held the lock since (Fresh), or if it was made while this lock was held.
 func (l *Lock) Stale(p *Plan) bool { return !l.lease.Fresh && p.madeUnder != l }
+
+// Behind reports whether a plan that was made under this lock has found a host whose epoch is not below the lock's. If
+// the masters confirm the lock, that epoch is from before it: the caller releases the lock and takes a new one. If they
+// do not, it may be a later holder's, and the error ends the run. Call it before the first change.
+func (l *Lock) Behind(p *Plan) (bool, error) {
+	if l.lease.Epoch == 0 || p.found.State.HostEpoch() < l.lease.Epoch {
+		return false, nil
+	}
+	return true, l.lease.Confirm(l.Context())
+}
 
 // recordTimeout limits recording a run and releasing the lock, which also happen after a run was stopped.
 const recordTimeout = 20 * time.Second

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/history"
@@ -15,6 +16,7 @@ import (
 // comes to nothing under the lock is not remembered.
 func TestWhatTheMastersAreTold(t *testing.T) {
 	machine := hosttest.New(t, "m")
+	machine.HandleScript("# drover probe", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} }) // its epoch stays unknown
 	server := hosttest.Serve(t, machine, hosttest.Config{})
 	c := &inventory.Cluster{Name: "one", KubeMasters: []inventory.Host{servedAs("m", server)}}
 	s := NewClient(c, withoutConfig())

@@ -68,7 +68,11 @@ func (s LockState) lockMasters(c *Client) lock.Fleet {
 	return c.lockMasters(s.recovery, s.unconnected, nil)
 }
 
-func (s LockState) lastHolder(*Client) lock.Observation { return s.Observation() }
+func (s LockState) lastHolder(ctx context.Context, c *Client) lock.Observation {
+	seen := s.Observation()
+	seen.HostEpoch = c.source(c.cluster).ReadHostEpoch(ctx)
+	return seen
+}
 
 // lockMasters returns a lock client for the inventory's masters that are connected and have no error in leftOut.
 // For each other master it records the reason, from leftOut or else from causes. Masters that a recovery of etcd has
@@ -88,7 +92,7 @@ func (c *Client) lockMasters(r observed.Recovery, leftOut, causes map[string]err
 // Contended reports whether another run holds the lock, or has held it since a plan was made. The plan may then
 // show half of that run's changes.
 func (c *Client) Contended(ctx context.Context, p *Plan) bool {
-	then, now := p.lastHolder(c), p.lockMasters(c).Show(ctx)
+	then, now := p.lastHolder(ctx, c), p.lockMasters(c).Show(ctx)
 	// Each new holder gets a higher epoch. The last case is a run that held the lock during planning and has
 	// finished.
 	return now.Held || now.Entry.Epoch > then.Epoch || then.Held && now.Entry.Released
@@ -111,8 +115,9 @@ func (p *Plan) lockMasters(c *Client) lock.Fleet {
 }
 
 // lastHolder returns the state of the lock when the plan was made. The client's own claim does not count as held.
-func (p *Plan) lastHolder(c *Client) lock.Observation {
+func (p *Plan) lastHolder(_ context.Context, c *Client) lock.Observation {
 	seen := p.claims()
+	seen.HostEpoch = p.found.State.HostEpoch()
 	seen.Held = seen.Held && (c.lock == nil || c.lock.lease.Epoch != seen.Epoch) // not the client's own claim
 	return seen
 }
@@ -129,9 +134,5 @@ func (p *Plan) claims() lock.Observation {
 			texts = append(texts, p.found.State.Probes[n.Name].Texts)
 		}
 	}
-	seen := lock.Observe(texts...)
-	if epoch := p.found.State.Etcd.Recovery.Epoch; epoch > seen.Epoch { // hosts would reject the epoch that follows
-		return lock.Observation{Epoch: epoch}
-	}
-	return seen
+	return lock.Observe(texts...)
 }

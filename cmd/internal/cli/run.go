@@ -237,9 +237,13 @@ func (r *runner) releaseLock() {
 }
 
 // planAgain plans under the lock. If the new plan needs confirmation it releases the lock, so that a question does
-// not block other runs.
+// not block other runs. It also releases one that a host would refuse: the next starts above that host's epoch.
 func (r *runner) planAgain() error {
 	p, err := r.client.Plan(r.held.Context(), r.operation)
+	if err != nil {
+		return err
+	}
+	behind, err := r.held.Behind(p)
 	if err != nil {
 		return err
 	}
@@ -257,7 +261,7 @@ func (r *runner) planAgain() error {
 		r.app.view.Note("another run changed the cluster: this is the new plan")
 		r.approved = r.autoApproved()
 	}
-	if !r.approved {
+	if !r.approved || behind {
 		r.releaseLock()
 	}
 	return nil

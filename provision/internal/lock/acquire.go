@@ -16,7 +16,7 @@ import (
 // holder.
 type Request struct {
 	Claim // identifies the requesting run
-	// Observed is the state of the lock when the hosts were read for the plan. The first attempt uses the next epoch.
+	// Observed is the state of the lock when the hosts were read for the plan. The first attempt is above all its epochs.
 	Observed Observation
 	// Wait is how long to wait for another run to release the lock.
 	Wait time.Duration
@@ -44,14 +44,16 @@ func (f Fleet) Acquire(ctx context.Context, r Request) (*Lease, error) {
 
 // acquire acquires the lock without starting the renewal.
 func (f Fleet) acquire(ctx context.Context, r Request) (*Lease, error) {
-	start, epoch, override, notified := f.clock.now(), r.Observed.Epoch+1, r.Break, false
+	start, epoch, override, notified := f.clock.now(), r.Observed.next(), r.Break, false
 	for {
 		began := f.clock.now()
 		replies := f.claim(ctx, call{verb: "take", epoch: epoch, override: override, claim: r.Claim})
 		won, rival, top, errs := f.count(replies)
 		waited := f.clock.now().Sub(start)
 		if f.Majority(func(m string) bool { return won[m] != nil }) {
-			return f.newLease(ctx, r, epoch, won, began), nil
+			l := f.newLease(ctx, r, epoch, won, began)
+			l.Fresh = r.Observed.isLatest(epoch, replies)
+			return l, nil
 		}
 		f.withdraw(ctx, replies, call{verb: "withdraw", epoch: epoch, claim: r.Claim})
 		if err := ctx.Err(); err != nil {

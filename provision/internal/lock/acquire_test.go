@@ -93,3 +93,24 @@ func TestOnlyWhoWasSeenIsBroken(t *testing.T) {
 		t.Errorf("after another look: %v", err)
 	}
 }
+
+// A start above the hosts' epochs neither takes the lock from its holder nor hides a run that came in between.
+func TestAStartAboveTheHosts(t *testing.T) {
+	ahead := Request{Claim: claimOf("a"), Observed: Observation{HostEpoch: 35}}
+	for _, between := range []string{"nobody", "a holder", "a run that has ended"} {
+		f := newWorld(3, 1).fleet()
+		if between != "nobody" {
+			other, err := f.acquire(t.Context(), Request{Claim: claimOf("b")})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if between != "a holder" {
+				other.giveBack()
+			}
+		}
+		l, err := f.acquire(t.Context(), ahead)
+		if errors.As(err, new(*BusyError)) != (between == "a holder") || err == nil && (l.Epoch != 36 || l.Fresh != (between == "nobody")) {
+			t.Errorf("after %s: %+v, %v", between, l, err)
+		}
+	}
+}

@@ -113,11 +113,7 @@ func (b *book) call(verb string, epoch uint64, run string, ttl int, over, claim 
 			verdict = renew()
 		default:
 			lease(fmt.Sprint(b.up))
-			for e := range b.files {
-				if e < epoch {
-					delete(b.files, e)
-				}
-			}
+			defer maps.DeleteFunc(b.files, func(e uint64, _ string) bool { return e < epoch })
 			verdict = granted
 		}
 	}

@@ -6,4 +6,7 @@
 //
 // The epoch is also a fencing token. Each host stores the highest epoch that changed it, and rejects changes from a run that has
 // lost the lock (see ssh.Fence).
+//
+// Masters that are empty or reverted have forgotten epochs, so a new lock also starts above those of the hosts that the run has
+// read. Only claims decide who holds the lock, so a higher start does not take it from a holder. The epoch of a lease never changes.
 package lock

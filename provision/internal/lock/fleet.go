@@ -220,8 +220,20 @@ func (f Fleet) longest(replies []reply, run string) (top Entry) {
 // Observation is the state of the lock when drover read the hosts to make a plan. Comparing it with the epoch acquired
 // later shows whether another run may have changed the cluster in between.
 type Observation struct {
-	Epoch uint64 // the highest epoch
+	Epoch uint64 // the highest epoch of a claim
 	Held  bool   // that claim had not been released
+	// HostEpoch is the highest epoch that a host stores. It is above Epoch if the masters have forgotten claims.
+	HostEpoch uint64
+}
+
+// next returns the lowest epoch that neither a master nor a host has seen.
+func (o Observation) next() uint64 { return max(o.Epoch, o.HostEpoch) + 1 }
+
+// isLatest reports whether no other run has held the lock since the observation. replies are those to the claim that got
+// it. They list the claims that it has replaced: a run that read other hosts may have had one of the epochs in between.
+func (o Observation) isLatest(epoch uint64, replies []reply) bool {
+	between := func(e Entry) bool { return o.Epoch < e.Epoch && e.Epoch < epoch }
+	return !o.Held && epoch == o.next() && !slices.ContainsFunc(replies, func(r reply) bool { return slices.ContainsFunc(r.entries, between) })
 }
 
 // Observe derives an Observation from the files that were read from each master, given as path → content.
@@ -235,7 +247,7 @@ func Observe(texts ...map[string]string) (s Observation) {
 			switch {
 			case !ok:
 			case e.Epoch > s.Epoch:
-				s = Observation{e.Epoch, !e.Released}
+				s = Observation{Epoch: e.Epoch, Held: !e.Released}
 			case e.Epoch == s.Epoch:
 				s.Held = s.Held && !e.Released // a release on one master is enough
 			}

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -34,10 +35,7 @@ type Lease struct {
 
 // newLease returns the Lease for claims that a majority granted.
 func (f Fleet) newLease(ctx context.Context, r Request, epoch uint64, won map[string]Conn, began time.Time) *Lease {
-	l := &Lease{
-		Epoch: epoch, Claim: r.Claim, Fresh: !r.Observed.Held && epoch == r.Observed.Epoch+1,
-		fleet: f, renewed: began,
-	}
+	l := &Lease{Epoch: epoch, Claim: r.Claim, fleet: f, renewed: began}
 	for _, m := range f.Masters {
 		if won[m.Name()] != nil {
 			l.masters = append(l.masters, m)
@@ -97,6 +95,12 @@ func (l *Lease) Check() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.lost
+}
+
+// Confirm is like Check, but asks the masters: a lock that was broken is otherwise noticed only at the next renewal.
+func (l *Lease) Confirm(ctx context.Context) error {
+	_, err := l.renewOnce(ctx, nil)
+	return cmp.Or(l.Check(), err)
 }
 
 // lose records the loss and cancels the context. The loss is stored separately because the context may already have another

@@ -88,6 +88,7 @@ take() {
 		if [ $((tries += 1)) -ge 3 ]; then ln -- "$tmp" "$mine" && break; exit 74; fi
 	done
 	if rival; then rm -f -- "$mine"; tell "$verdict"; return; fi
+	said=$(tell granted) || exit 74 # with the claims that go now
 	for f in "$dir"/*.drover; do
 		e=${f##*/}
 		e=${e%.drover}
@@ -95,7 +96,7 @@ take() {
 		case $e in '' | *[!0-9]*) ;; *) [ "$e" -lt "$epoch" ] || continue ;; esac
 		rm -f -- "$f"
 	done
-	tell granted
+	printf '%s\n' "$said"
 }
 
 ours() { load "$mine" && [ "$c_run" = "$run" ] && [ ! "$c_released" ]; }

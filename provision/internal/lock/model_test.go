@@ -165,6 +165,9 @@ func (w *world) look(d *modelDrover) {
 		}
 	}
 	d.seen = Observe(texts...)
+	if d == w.drovers[0] { // only this one reads a host that is ahead of the masters
+		d.seen.HostEpoch = d.seen.Epoch + 5
+	}
 }
 
 func (w *world) take(d *modelDrover, r Request) {
@@ -184,6 +187,9 @@ func (w *world) take(d *modelDrover, r Request) {
 	w.tell("%s has epoch %d of %v, fresh: %t", run, h.Epoch, h.Masters(), h.Fresh)
 	if h.Check() == nil && h.Epoch <= top {
 		w.fail("%s has epoch %d, and there was %d before it began", run, h.Epoch, top)
+	}
+	if h.Epoch <= r.Observed.HostEpoch || h.Fresh && h.Check() == nil && top > r.Observed.Epoch {
+		w.fail("%s has epoch %d, fresh: %t, after %d", run, h.Epoch, h.Fresh, top)
 	}
 	w.top = max(w.top, h.Epoch)
 }

@@ -98,7 +98,9 @@ func (c machineFinder) replaced(ctx context.Context, h inventory.Host) Lookup {
 		c.Unreachable[name] = fmt.Errorf("at %s is %s now", node.Address, other.Name)
 		return m
 	}
-	if _, err := c.find(ctx, name, h, node); err != nil {
+	if snap, err := c.find(ctx, name, h, node); err == nil {
+		m.epoch = epochOf(snap)
+	} else {
 		c.Unreachable[name] = err
 	}
 	return m
@@ -141,7 +143,7 @@ func (c machineFinder) probeAt(ctx context.Context, name string, address netip.A
 	if err != nil {
 		return facts.Snapshot{}, err
 	}
-	snap, err := facts.Probe(ctx, h, facts.Union(identity.Scope(), puppet.Scope()))
+	snap, err := facts.Probe(ctx, h, facts.Union(identity.Scope(), puppet.Scope(), epochScope()))
 	if err == nil {
 		c.Fleet.KnowAgent(name, puppet.Agent{Program: puppet.Program(snap)}) // its Puppet agent must also be disabled during the reset
 	}

@@ -50,6 +50,9 @@ func (c *collector) probeAll(ctx context.Context) {
 	if always.Vitals = survey.StoragePart(); c.want.Inspect && c.want.Health {
 		always.Vitals = survey.ChangingPart(preflight.Files(c.Cluster))
 	}
+	if !c.want.Health { // check and status take no lock
+		always = always.And(epochScope())
+	}
 	var mu sync.Mutex
 	type prober func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
 	// probe connects to hosts and reads each with one, once its channel from known is closed. It records the result in

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"path"
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
@@ -15,7 +13,6 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/lock"
 	"github.com/droverctl/drover/provision/internal/restore"
 	"github.com/droverctl/drover/provision/internal/trust"
 )
@@ -43,8 +40,6 @@ type Recovery struct {
 	// Pods are the pods on each host that has joined, and PodErrs the errors of the others. They are read for a restore.
 	Pods    map[string][]restore.Pod
 	PodErrs map[string]error
-	// Epoch is the highest epoch of the lock that a host has seen. The masters that knew it may be lost.
-	Epoch uint64
 }
 
 // Gone is a master that was not reached, with any sign that it still runs.
@@ -100,7 +95,7 @@ func (r *Recover) scope() facts.Scope {
 	if r == nil {
 		return facts.Scope{}
 	}
-	return facts.Scope{Paths: []string{manifests.HAProxyConfigPath, identity.KubeletCert}, Trees: []string{lock.EpochDir}}
+	return facts.Scope{Paths: []string{manifests.HAProxyConfigPath, identity.KubeletCert}}
 }
 
 // recoveryFinder collects State.Etcd.Recovery.
@@ -154,13 +149,6 @@ func (c recoveryFinder) askForRecovery(ctx context.Context) {
 		r.Pods, r.PodErrs = c.pods(ctx)
 	}
 	all.Wait()
-	for _, snap := range c.Probes {
-		for file := range snap.Files {
-			if n, err := strconv.ParseUint(path.Base(file), 10, 64); err == nil && path.Dir(file) == lock.EpochDir {
-				r.Epoch = max(r.Epoch, n)
-			}
-		}
-	}
 }
 
 // gone returns the masters at whose addresses no host of the inventory was reached.

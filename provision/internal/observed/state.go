@@ -110,6 +110,8 @@ type Lookup struct {
 	// removal.
 	Remains bool
 	Err     error // set if Remains could not be determined
+
+	epoch uint64 // of the fleet lock, on a replaced machine: State.Probes has its successor
 }
 
 // Node returns the state of the named Node, or the zero value if there is none.
