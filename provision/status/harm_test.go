@@ -62,9 +62,9 @@ func withMasters(states ...string) Status {
 func TestFixOfEtcd(t *testing.T) {
 	for states, want := range map[string]string{
 		"alone off wiped":             "^etcd has lost its quorum.*bring back m2, m3 first.*recover --lost m2 m3`",
-		"stopped off off":             "^etcd answers on no master.*start etcd on m1.*bring back m2, m3 first.*recover --lost m2 m3`",
+		"stopped off off":             "^etcd answers on no master.*start etcd on m1[^`]*`sudo[^`]*`; bring back m2, m3 first.*recover --lost m2 m3`.*m3 --from FILE --identity KEY --survivor m1`",
 		"alone stopped off off off":   "start etcd on m2.*recover --lost m3 m4 m5`",
-		"off wiped off":               "^no master is left: m1, m2, m3.*bring a master back first.*recover --from FILE`",
+		"off wiped off":               "^no master is left: m1, m2, m3.*bring a master back first.*recover --from FILE --identity KEY`",
 		"alone stopped off":           "^etcd has lost its quorum.*start etcd on m2.*bring back m3",
 		"stopped":                     "^etcd answers on no master.*start etcd on m1",
 		"alone alone alone":           "^etcd has lost its quorum.*TCP 2380",

@@ -15,7 +15,7 @@ import (
 
 // NoMasterFix is what to do if no master of a cluster answers.
 const NoMasterFix = "bring a master back first: check power, network and SSH. Only if all are gone for good, " +
-	"`drover etcd recover --from FILE` restores a backup on new machines"
+	"`drover etcd recover --from FILE --identity KEY` restores a backup on new machines"
 
 // isGone reports whether a host is unreachable, or has lost all that drover installed.
 func (h HostStatus) isGone() bool { return h.Unreachable != "" || h.isBare() }
@@ -117,10 +117,21 @@ func (s Status) etcdProblem() problem {
 	}
 	switch {
 	case len(lost) > 0 && !(etcd.Quorum{Voters: voters, Answers: voters - len(lost)}).Has():
-		return problem{harmQuorum, text, fmt.Sprintf("%s first: that loses nothing. Only if they are gone for good, `drover etcd recover --lost %s` goes on without them",
-			strings.Join(steps, "; "), strings.Join(lost, " "))}
+		return problem{harmQuorum, text, lostQuorumFix(lost, stopped)}
 	case len(stopped) == 0 && len(s.Refusals) == 0: // enough members run, but they elect no leader
 		steps = append(steps, "open TCP 2380 between the masters")
 	}
 	return problem{harmQuorum, text, strings.Join(append(steps, seeJournal), "; ")}
+}
+
+// lostQuorumFix says what to do if there is no quorum without the lost masters. `drover apply` would be refused, and
+// the start of an etcd does not end before there is a quorum.
+func lostQuorumFix(lost, stopped []string) string {
+	command := "drover etcd recover --lost " + strings.Join(lost, " ")
+	fix := fmt.Sprintf("bring back %s first: that loses nothing. Only if they are gone for good, `%s` goes on without them", strings.Join(lost, ", "), command)
+	if len(stopped) == 0 {
+		return fix
+	}
+	return fmt.Sprintf("start etcd on %s if it has stopped, there `sudo systemctl start --no-block etcd`; %s. If the data that are left are damaged, "+
+		"`%s --from FILE --identity KEY --survivor %s` restores a backup", strings.Join(stopped, ", "), fix, command, stopped[0])
 }

@@ -65,7 +65,7 @@ func TestStatusShowsWhatItCanSee(t *testing.T) {
 				f.PowerOff(name)
 			}
 		}, 69, []string{"\nkube-master-1  master  not known  UNREACHABLE", "\nkube-node-1    node    not known  ",
-			"not well\n  no master is left", "`drover etcd recover --from FILE`",
+			"not well\n  no master is left", "`drover etcd recover --from FILE --identity KEY`",
 			"the cluster \"fleet\" exists according to kube-node-1, but its masters cannot be asked"}, "API: "},
 	} {
 		t.Run(c.name, func(t *testing.T) {

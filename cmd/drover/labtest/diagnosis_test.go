@@ -99,7 +99,7 @@ func TestStatusOfAnOutage(t *testing.T) {
 		t.Error("the archive lacks the journal of the last master, or does not say what is missing")
 	}
 	c.Must(t, "power", "kill", "kube-master-2")
-	begins("no master is left", "`drover etcd recover --from FILE`")
+	begins("no master is left", "`drover etcd recover --from FILE --identity KEY`")
 	if files := c.support(t); !strings.Contains(files["facts.txt"], "kube-node-1    debian") {
 		t.Errorf("the archive lacks the node's facts:\n%s", files["facts.txt"])
 	}

@@ -232,7 +232,7 @@ func (c *cluster) allAreLost(t *testing.T) {
 	c.refuses(t, "on "+stayer+", these pods were made since the backup, and end: default/late\n", restore...) // not confirmed
 	restore = append(restore, "--confirm="+c.Name)
 	c.killedAt(t, "done kube-master-1/etcd:a cluster of one", restore...)
-	c.refuses(t, "run `drover etcd recover --from FILE --survivor kube-master-1` again", "apply", "--auto-approve")
+	c.refuses(t, "run `drover etcd recover --from FILE --identity KEY --survivor kube-master-1` again", "apply", "--auto-approve")
 	r := c.drover(t, restore...)
 	if t.Logf("the restore took %s: %s", r.Took.Round(time.Millisecond), r); r.Code != 0 {
 		t.FailNow()

@@ -33,8 +33,9 @@ func (a *assessor) findHealthFaults(now time.Time) {
 	}
 	waiting := WaitingKubelets(a.State, now)
 	a.Outages = append(a.bigIPFaults(), a.State.API.Balancing.Faults(a.Cluster, now)...)
-	a.Risks = append(exclusionFaults(a.Result), snapshotFaults(a.Result, now)...)
-	faults = slices.Concat(faults, requestFaults(a.Result, waiting, now), logsFaults(a.State, waiting, now), a.Outages, a.Risks)
+	risks := append(exclusionFaults(a.Result), snapshotFaults(a.Result, now)...)
+	a.Risks = append(a.Risks, risks...)
+	faults = slices.Concat(faults, requestFaults(a.Result, waiting, now), logsFaults(a.State, waiting, now), a.Outages, risks)
 	a.Faults, a.Warnings = append(a.Faults, faults...), append(a.Warnings, faults...)
 }
 

@@ -27,7 +27,7 @@ func (a *assessor) refuseReplaceWithoutCluster() error {
 	if len(replaced) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s cannot be replaced: no master that was reached is a member of a cluster %q. A cluster's data is on its masters: where none is left, `drover etcd recover --from FILE` restores a backup",
+	return fmt.Errorf("%s cannot be replaced: no master that was reached is a member of a cluster %q. A cluster's data is on its masters: where none is left, `drover etcd recover --from FILE --identity KEY` restores a backup",
 		replaced[0], a.Cluster.Name)
 }
 
@@ -142,7 +142,7 @@ func quorumRefusal(done, name string, s etcd.Status, err error) error {
 	fix := fmt.Sprintf("bring back the members that do not answer; then it can be %s", done)
 	if s.Quorum().Voters == 1 {
 		fix = "its data is nowhere else: bring its machine back; a cluster of three masters can do without one of them. " +
-			"If it is gone for good, `drover etcd recover --from FILE` restores a backup"
+			"If it is gone for good, `drover etcd recover --from FILE --identity KEY` restores a backup"
 	}
 	return s.CannotLose(name, done, err, fix)
 }

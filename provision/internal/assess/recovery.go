@@ -33,7 +33,7 @@ func checkRecovery(a *Result) error {
 	r := a.State.Etcd.Recovery
 	day := r.Latest.When.UTC().Format("2006-01-02")
 	if r.Latest.Unfinished {
-		again := "--from FILE --survivor " + r.Latest.Survivor
+		again := "--from FILE --identity KEY --survivor " + r.Latest.Survivor
 		if r.Latest.From == "" {
 			again = "--lost " + strings.Join(slices.Sorted(maps.Keys(r.Latest.Lost)), " ")
 		}
@@ -44,13 +44,16 @@ func checkRecovery(a *Result) error {
 		fault := fmt.Sprintf("%s was lost in the recovery of %s, and is left out", name, day)
 		fix := "put an empty machine in its place and run `drover apply`, or, once its disk is wiped, delete it from the inventory"
 		if slices.Contains(r.Returned, name) {
-			fault = fmt.Sprintf("%s was lost in the recovery of %s, and is back with the former etcd's data: it must not run", name, day)
-			fix = fmt.Sprintf("`drover apply` stops it; after `drover reset %s`, which deletes those data, it joins by `drover apply`", name)
+			fault = fmt.Sprintf("%s was lost in the recovery of %s, and is back with the former etcd's data or keys: it must not run", name, day)
+			fix = fmt.Sprintf("`drover apply` stops it; after `drover reset %s`, which deletes those, it joins by `drover apply`", name)
 		}
 		if a.Scope.Replaces(name) || a.Scope.Leaves(name) {
 			return diag.WithFix(errors.New(fault), fix)
 		}
 		a.Faults = append(a.Faults, diag.FixInline.Join(fault, fix))
+		if !slices.Contains(r.Returned, name) { // the hosts that are there come first
+			a.Risks = append(a.Risks, diag.FixInline.Join(fault, fix))
+		}
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
 			c.Name, slices.Sorted(maps.Keys(notes))[0], all(v.unreached))
 	case len(notes) > 0:
 		return Result{}, fmt.Errorf("%s belong to a cluster %q, but no master named here does: is the list of masters right? "+
-			"If they lost their disks, `drover etcd recover --from FILE` restores a backup on them; see `drover help recovery`",
+			"If they lost their disks, `drover etcd recover --from FILE --identity KEY` restores a backup on them; see `drover help recovery`",
 			all(slices.Sorted(maps.Keys(notes))), c.Name)
 	case len(v.foreignEtcd) > 0:
 		return Result{}, fmt.Errorf("%s: %s holds the data of an etcd that drover did not make: is it the machine you mean? If the data can go, remove the directory", all(v.foreignEtcd), manifests.EtcdDataDir)

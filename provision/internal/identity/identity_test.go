@@ -111,7 +111,7 @@ func TestOneClusterNeverTwo(t *testing.T) {
 			err: `the cluster "c" exists according to node, but its masters cannot be asked: m2, m3 could not be reached`},
 		{name: "another cluster's list of masters", node: host{note: "A"},
 			err: `node belong to a cluster "c", but no master named here does: is the list of masters right? ` +
-				"If they lost their disks, `drover etcd recover --from FILE` restores a backup on them; see `drover help recovery`"},
+				"If they lost their disks, `drover etcd recover --from FILE --identity KEY` restores a backup on them; see `drover help recovery`"},
 		{name: "etcd data of unknown origin", masters: [3]host{{}, {data: true}, {}},
 			err: "m2: /var/lib/etcd holds the data of an etcd that drover did not make: is it the machine you mean? If the data can go, remove the directory"},
 		{name: "begun, and the keys lost", masters: [3]host{{joining: true, data: true}, {}, {}},

@@ -82,7 +82,8 @@ func LatestRecovery(seen map[string]facts.Snapshot) (latest Recovery) {
 }
 
 // LeftOut returns the lost masters of an inventory that no command may use: those that do not answer, and those
-// that have returned with their etcd's data. Any other lost master is a machine that can join.
+// that have returned and are not empty. Without etcd's data they still have keys, which may be newer than a restored
+// cluster's and would replace those. Any other lost master is a machine that can join.
 func (r Recovery) LeftOut(c *inventory.Cluster, seen map[string]facts.Snapshot) (silent, returned []string) {
 	for _, m := range c.KubeMasters {
 		snap, reached := seen[m.Name]
@@ -90,7 +91,7 @@ func (r Recovery) LeftOut(c *inventory.Cluster, seen map[string]facts.Snapshot) 
 		case !lost:
 		case !reached:
 			silent = append(silent, m.Name)
-		case HasEtcdData(snap):
+		case !empty(snap):
 			returned = append(returned, m.Name)
 		}
 	}

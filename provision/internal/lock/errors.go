@@ -54,15 +54,19 @@ type NoQuorumError struct {
 }
 
 func (e *NoQuorumError) Error() string {
-	var why []string
+	var why, lost []string
 	unreachable := e.Of > 1
 	for _, err := range e.Errs {
 		why = append(why, err.Error())
-		unreachable = unreachable && errors.As(err, new(*host.UnreachableError))
+		var silent *host.UnreachableError
+		if unreachable = unreachable && errors.As(err, &silent); unreachable {
+			lost = append(lost, silent.Host)
+		}
 	}
 	fix := ""
-	if unreachable {
-		fix = "bring one of the others back: etcd needs more than half of them as well. If they are gone for good, `drover etcd recover --lost NAME…` goes on without them"
+	if unreachable && len(lost) > 0 {
+		fix = "bring one of the others back: etcd needs more than half of them as well. If they are gone for good, `drover etcd recover --lost " +
+			strings.Join(lost, " ") + "` goes on without them"
 		for i := range why {
 			for found := true; found; { // an error may quote another that has a fix too
 				why[i], _, found = diag.FixBelow.Cut(why[i])

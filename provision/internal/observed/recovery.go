@@ -13,6 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/restore"
 	"github.com/droverctl/drover/provision/internal/trust"
 )
@@ -149,6 +150,20 @@ func (c recoveryFinder) askForRecovery(ctx context.Context) {
 		r.Pods, r.PodErrs = c.pods(ctx)
 	}
 	all.Wait()
+	c.useBackupKeys()
+}
+
+// useBackupKeys makes a backup's keys those of the run, if the masters have others. Theirs were needed until now, to ask
+// whether etcd has a quorum.
+func (c recoveryFinder) useBackupKeys() {
+	keys := c.want.Recover.Keys
+	if keys == nil || !slices.ContainsFunc(trust.Files(), func(f pki.File) bool { return keys.Digest(f.Path) != c.want.Keys.Digest(f.Path) }) {
+		return
+	}
+	c.ahead.end()
+	c.State.Access.Close()
+	*c.want.Keys = *keys
+	c.State.Access = c.access()
 }
 
 // gone returns the masters at whose addresses no host of the inventory was reached.

@@ -14,6 +14,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/trust"
 )
 
 //go:embed restore.sh
@@ -48,6 +49,16 @@ func (m Member) Receive(ctx context.Context, survivor host.Writer, snapshot io.R
 // again after an interruption, it goes on; it never replaces the data twice.
 func (m Member) Replace(ctx context.Context, survivor host.Writer, now time.Time) error {
 	return m.run(ctx, survivor, "replace", Revision(now), nil)
+}
+
+// SetAside is the first half of Replace, for a survivor that is to get other keys. It leaves the control plane stopped and
+// etcd without data, so that no data are ever served with the wrong keys. It copies the keys into Before, below "keys".
+func (m Member) SetAside(ctx context.Context, survivor host.Writer, now time.Time) error {
+	paths := trust.Seal().Path + "\n"
+	for _, f := range trust.Files() {
+		paths += f.Path + "\n"
+	}
+	return m.run(ctx, survivor, "aside", Revision(now), strings.NewReader(paths))
 }
 
 func (m Member) run(ctx context.Context, survivor host.Writer, verb string, number int64, stdin io.Reader) error {

@@ -80,6 +80,15 @@ if [ ! -d "$before" ]; then
 	if [ -e "$data/member" ]; then mv -T -- "$data/member" "$before"; else mkdir -- "$before"; fi || exit 74
 fi
 cd /
+if [ "$verb" = aside ]; then # the paths of the keys come on stdin. They are copied once: afterwards they are replaced.
+	[ ! -d "$before/keys" ] || exit 0
+	mkdir -p -- "$before/keys.new" || exit 74
+	while read -r key; do
+		[ ! -e "$key" ] || { mkdir -p -- "$before/keys.new${key%/*}" && cp -- "$key" "$before/keys.new$key"; } || exit 74
+	done
+	sync -f "$data" && mv -T -- "$before/keys.new" "$before/keys" && sync -f "$data" || exit 74
+	exit
+fi
 if [ -d "$work/new/member" ]; then
 	stop_units "$@"
 	[ ! -d "$data/member/wal" ] || die "an etcd has started on $data/member during the recovery: move that directory away"

@@ -6,10 +6,12 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/backup"
 	"github.com/droverctl/drover/provision/internal/desired"
@@ -39,6 +41,7 @@ type Operation struct {
 type Backup struct {
 	file     *backup.File
 	contents backup.Contents
+	flags    string // those that name it and its keys on a command line
 }
 
 // OpenBackup decrypts and verifies a backup with a private key from one of the identity files. ask returns the
@@ -49,7 +52,35 @@ func OpenBackup(ctx context.Context, path string, identities []string, ask func(
 		return nil, err
 	}
 	contents, err := file.Inspect(ctx)
-	return &Backup{file, contents}, err
+	flags := "--from " + host.Quote(path)
+	for _, key := range identities {
+		flags += " --identity " + host.Quote(key)
+	}
+	return &Backup{file, contents, flags}, err
+}
+
+// command returns the command line of the operation, in backticks.
+func (o Operation) command() string {
+	words := []string{"drover etcd recover"}
+	if len(o.Lost) > 0 {
+		words = append(append(words, "--lost"), o.Lost...)
+	}
+	if o.From != nil {
+		words = append(words, o.From.flags)
+	}
+	if o.Survivor != "" {
+		words = append(words, "--survivor", o.Survivor)
+	}
+	if o.PoweredOff {
+		words = append(words, "--powered-off")
+	}
+	return "`" + strings.Join(words, " ") + "`"
+}
+
+// on returns the operation with that survivor.
+func (o Operation) on(survivor string) Operation {
+	o.Survivor = survivor
+	return o
 }
 
 // source returns what identifies the data in the record of a recovery.
@@ -122,13 +153,33 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 			set.Items[i].Needs = append(slices.Clip(set.Items[i].Needs), begun.ID)
 			started = append(started, set.Items[i].ID)
 		}
-		r.p.Wanted = resource.Set{Resources: append(r.p.Wanted.Resources, set.Resources...), Items: append(r.p.Wanted.Items, set.Items...)}
 		data.Needs = append(data.Needs, needs...)
+		r.orderKeys(set, &data)
+		r.p.Wanted = resource.Set{Resources: append(r.p.Wanted.Resources, set.Resources...), Items: append(r.p.Wanted.Items, set.Items...)}
 	}
 	serves := r.serves(started)
 	deleted := r.nodesDeleted(serves.Item().ID)
 	r.p.Add(begun, data, serves, deleted, r.finished(deleted.ID))
 	return r.p, nil
+}
+
+// orderKeys puts the keys and certificates of the control plane before the restored data, and its units after them.
+// Keys that differ from the backup's are first set aside, with the data that they belong to.
+func (r *recovering) orderKeys(set resource.Set, data *resource.Step) {
+	var first []plan.ID
+	if r.From.otherKey(r.in.Observed.Probes[r.survivor.Name]) != "" {
+		aside := r.setAside(slices.Clone(data.Needs))
+		r.p.Add(aside)
+		first = []plan.ID{aside.ID}
+	}
+	for i, res := range set.Resources {
+		switch item := &set.Items[i]; res.(type) {
+		case resource.Shared, resource.Certificate:
+			item.Needs, data.Needs = append(item.Needs, first...), append(data.Needs, item.ID)
+		case resource.Unit:
+			item.Needs = append(item.Needs, data.ID)
+		}
+	}
 }
 
 // record returns the record of this recovery. All masters but the survivor stop being members of etcd.

@@ -19,6 +19,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/restore"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/operation"
@@ -65,7 +66,7 @@ func world(o Operation, masters string) operation.Input {
 func from(cluster, version string) Operation {
 	file := &backup.File{Manifest: backup.Manifest{Cluster: cluster, UID: "u"}, Keys: &trust.Bundle{}}
 	file.Manifest.Snapshot.SHA256, file.Manifest.Snapshot.Version = "digest", version
-	return Operation{From: &Backup{file: file}}
+	return Operation{From: &Backup{file: file, flags: "--from b --identity k"}}
 }
 
 func TestRefusals(t *testing.T) {
@@ -85,6 +86,7 @@ func TestRefusals(t *testing.T) {
 		{lost("m2", "m3"), "d--", sign(restore.Sign{Text: "n1 connects", Sure: true}), "m2 is not lost: n1 connects"},
 		{lost("m2", "m3"), "d--", sign(restore.Sign{Text: "refused"}), "m2 may still run: refused (use --powered-off"},
 		{lost("m2"), "d--", nil, "m3 (10.0.0.3) does not answer, and is not named"},
+		{lost("m2"), "d--", nil, "`drover etcd recover --lost m2 m3`"},
 		{lost("m2", "m3", "n1"), "d--", nil, "n1 is not lost"},
 		{lost("m2", "m3", "m4"), "d--", nil, `has a master "m4"`},
 		{lost("m2", "m3"), "e--", nil, "--from FILE"},
@@ -94,7 +96,7 @@ func TestRefusals(t *testing.T) {
 		{from("prod", "3.6.0"), "ee-", nil, "m3 (10.0.0.3) does not answer"},
 		{from("prod", "3.6.0"), "ede", func(s *observed.State) {
 			s.Etcd.Recovery.Latest = identity.Recovery{Number: 1, Survivor: "m2", From: "digest", Unfinished: true}
-		}, "add --survivor m2"},
+		}, "`drover etcd recover --from b --identity k --survivor m2` goes on"},
 		{from("test", "3.6.0"), "eee", nil, `the backup is of the cluster "test"`},
 		{from("prod", "3.7.0"), "eee", nil, "made by etcd 3.7, and m1 would run etcd 3.6.16"},
 		{from("prod", "3.4.0"), "eee", nil, "made by etcd 3.4"},
@@ -138,31 +140,30 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// A backup fits nodes as long as it knows the CA of their certificates.
+// A master whose keys were rotated since the backup gets the former ones, but only while it has no data in use.
 func TestBackupFromBeforeARotation(t *testing.T) {
-	now := time.Now()
-	keys, err := trust.Generate(now.Add(-time.Hour))
-	stages := map[trust.Stage]*trust.Bundle{"": keys}
-	for _, stage := range trust.CA.Stages() {
-		if err == nil {
-			keys, err = keys.Advance(trust.CA, now)
-		}
-		stages[stage] = keys
-	}
+	keys, err := trust.Generate(time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, tt := range []struct {
-		backup, node trust.Stage
-		refused      bool
-	}{{"", "", false}, {"", trust.Waiting, false}, {"", trust.Active, true}, {"", trust.Done, true}, {trust.Waiting, trust.Done, false}, {trust.Done, "", false}} {
-		o := from("prod", "3.6.0")
-		o.From.file.Keys = stages[tt.backup]
-		in := world(o, "e")
-		in.Observed.Probes["n1"].Texts[pki.CAs()[0].Cert.Path] = string(stages[tt.node].Trusted(pki.ClusterCA))
-		r := recovering{Operation: o, in: in, survivor: in.Cluster.KubeMasters[0]}
-		if err := r.checkBackup(); (err != nil) != tt.refused {
-			t.Errorf("a backup from the stage %q, a node in %q: %v", tt.backup, tt.node, err)
+	o := from("prod", "3.6.0")
+	o.From.file.Keys = keys
+	in, key := world(o, "s"), pki.EncryptionFile()
+	probe := in.Observed.Probes["m1"]
+	probe.Files = map[string]facts.File{key.Path: {SHA256: "sha256:newer"}}
+	in.Observed.Probes["m1"] = probe
+	r := recovering{Operation: o, in: in, survivor: in.Cluster.KubeMasters[0], p: &operation.Proposal{}}
+	if err := r.checkBackup(); err != nil {
+		t.Fatal(err)
+	}
+	set := resource.Set{}.With(resource.Shared{Host: "m1", File: key, Bundle: keys}, resource.Unit{Host: "m1", Name: manifests.EtcdUnit})
+	data := r.data([]plan.ID{"fenced"})
+	r.orderKeys(set, &data)
+	before := plan.ID("fenced")
+	for _, item := range []plan.Item{r.p.Wanted.Items[0], set.Items[0], data.Item(), set.Items[1]} {
+		if !slices.Contains(item.Needs, before) {
+			t.Errorf("%s does not wait for %s", item.ID, before)
 		}
+		before = item.ID
 	}
 }

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,12 +9,11 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/internal/versions"
-	"github.com/droverctl/drover/provision/listing"
 )
 
 // hasQuorum reports whether a read went through etcd's quorum.
@@ -49,7 +47,7 @@ func (r *recovering) check() error {
 		return err
 	}
 	if r.goesOn && name != latest.Survivor {
-		return diag.WithFix(fmt.Errorf("this recovery was begun on %s", latest.Survivor), fmt.Sprintf("add --survivor %s", latest.Survivor))
+		return diag.WithFix(fmt.Errorf("this recovery was begun on %s", latest.Survivor), r.on(latest.Survivor).command()+" goes on")
 	}
 	r.survivor, _ = r.in.Cluster.Host(name)
 	if _, reached := r.in.Observed.Probes[name]; !reached || r.survivor.Role != inventory.RoleMaster {
@@ -89,7 +87,7 @@ func (r *recovering) checkLost() error {
 				"repair it, or power it off for good; if it is a new, empty machine, let drover log in there")
 		case !slices.Contains(r.Lost, m.Name) && (r.From == nil || listed && r.in.Unreachable[m.Name] != nil):
 			return diag.WithFix(fmt.Errorf("%s (%s) does not answer, and is not named as lost", m.Name, m.Address),
-				"bring it back or, if it is gone for good, add it to --lost")
+				"bring it back. Only if all that do not answer are gone for good, "+r.withAllLost(r.in.Observed).command())
 		case m.Sign.Text != "" && !r.PoweredOff:
 			r.p.Problems = append(r.p.Problems, diag.Problem{Summary: fmt.Sprintf("%s may still run: %s", m.Name, m.Sign.Text), Override: "--powered-off"})
 		}
@@ -112,7 +110,9 @@ func (r *recovering) findSurvivor() (string, error) {
 	}
 	switch {
 	case len(left) == 0:
-		return "", diag.WithFix(errors.New("no master is left that has etcd's data"), "`drover etcd recover --from FILE` restores a backup")
+		o := r.Operation
+		o.From = &Backup{flags: "--from FILE --identity KEY"}
+		return "", diag.WithFix(errors.New("no master is left that has etcd's data"), o.command()+" restores a backup")
 	case 2*len(left) > voters:
 		return "", diag.WithFix(fmt.Errorf("%s of %d masters still have etcd's data, which is enough for a quorum", strings.Join(left, ", "), voters),
 			"`drover apply` starts their etcd; if the data of one are damaged, power it off and add it to --lost")
@@ -146,7 +146,7 @@ func furthest(names []string, s etcd.Status) (best string, err error) {
 func (r *recovering) findTarget() (string, error) {
 	if left := r.withData(); len(left) > 0 && !r.goesOn && r.Survivor == "" {
 		return "", diag.WithFix(fmt.Errorf("%s still has etcd's data, which are probably newer than the backup", left[0]),
-			fmt.Sprintf("`drover etcd recover --lost NAME…` recovers from them; if they are damaged, add --survivor %s, which sets them aside", left[0]))
+			fmt.Sprintf("`drover status` says how to go on with them; if they are damaged, %s sets them aside", r.on(left[0]).command()))
 	}
 	if name := r.target(r.seen.Listed); name != "" {
 		return name, nil
@@ -165,28 +165,31 @@ func (r *recovering) checkBackup() error {
 			fmt.Sprintf("use a backup that etcd %s has made; for masters that are installed anew, write a version of %s into the inventory's etcd block",
 				versions.Minor(runs), versions.Minor(stored)))
 	}
-	for _, f := range trust.Files() {
-		if have := state.Probes[r.survivor.Name].Files[f.Path].SHA256; have != "" && have != file.Keys.Digest(f.Path) {
-			return diag.WithFix(fmt.Errorf("%s has another %s than the backup, and a key is never overwritten", r.survivor.Name, f.Path),
-				"use a backup that was taken since the keys were rotated, or an empty machine")
-		}
-	}
-	if ahead := r.withNewerCA(); len(ahead) > 0 {
-		return diag.WithFix(fmt.Errorf("the backup is from before the CAs were rotated, and its API would refuse the kubelets of %s", listing.Short(ahead, 5)),
-			"use a newer backup. If there is none, `drover reset` these nodes first: `drover apply` adds them again afterwards")
+	ours := identity.HasNote(state.Probes[r.survivor.Name]) || r.seen.Latest.Unfinished && r.seen.Latest.Survivor == r.survivor.Name
+	if key := r.From.otherKey(r.in.Observed.Probes[r.survivor.Name]); key != "" && !ours {
+		return diag.WithFix(fmt.Errorf("%s is no member of the cluster and has another %s than the backup: such a key is never overwritten", r.survivor.Name, key),
+			fmt.Sprintf("if it is the machine you mean, move /etc/kubernetes away there, and run %s again", r.command()))
 	}
 	return nil
 }
 
-// withNewerCA returns the nodes whose certificates are from a CA that was made after the backup.
-func (r *recovering) withNewerCA() (names []string) {
-	keys := r.From.file.Keys
-	for _, n := range r.in.Cluster.KubeNodes {
-		signs, err := pki.ParseCertificate([]byte(r.in.Observed.Probes[n.Name].Texts[pki.CAs()[0].Cert.Path])) // it comes first
-		if err == nil && signs.NotBefore.After(keys.Authority(pki.ClusterCA).Cert.NotBefore) &&
-			!bytes.Contains(keys.Trusted(pki.ClusterCA), pki.Authority{Cert: signs}.CertPEM()) {
-			names = append(names, n.Name)
+// otherKey returns the path of a key or CA that differs between a master and the backup, or "".
+func (b *Backup) otherKey(master facts.Snapshot) string {
+	for _, f := range trust.Files() {
+		if have := master.Files[f.Path].SHA256; have != "" && have != b.file.Keys.Digest(f.Path) {
+			return f.Path
 		}
 	}
-	return names
+	return ""
+}
+
+// withAllLost returns the operation with all masters named as lost that do not answer.
+func (o Operation) withAllLost(s *observed.State) Operation {
+	for _, m := range s.Etcd.Recovery.Gone {
+		_, reached := s.Probes[m.Name] // at another address, where a backup can be restored
+		if !slices.Contains(o.Lost, m.Name) && (!reached || o.From == nil) {
+			o.Lost = append(slices.Clip(o.Lost), m.Name)
+		}
+	}
+	return o
 }

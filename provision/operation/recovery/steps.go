@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/facts"
@@ -73,6 +74,40 @@ func (t through) DialContext(ctx context.Context, network, addr string) (net.Con
 	return nil, fmt.Errorf("no connection to %s", t.name)
 }
 
+// send sends the backup's snapshot, if there is one, unless the survivor's data are set aside already.
+func (r *recovering) send(ctx context.Context, survivor host.Writer) (aside bool, err error) {
+	now, err := facts.Probe(ctx, survivor, facts.Scope{Paths: []string{r.member.Before()}})
+	if _, aside = now.Dirs[r.member.Before()]; err != nil || aside || r.From == nil {
+		return aside, err
+	}
+	snapshot, err := r.From.file.Snapshot()
+	if err != nil {
+		return false, err
+	}
+	defer snapshot.Close()
+	return false, r.member.Receive(ctx, survivor, snapshot, r.From.file.Manifest.Snapshot.Size)
+}
+
+// setAside returns the step that keeps the survivor's data and keys, before it gets the keys of the backup.
+func (r *recovering) setAside(needs []plan.ID) resource.Step {
+	s := resource.Once(plan.NewID(r.survivor.Name, "etcd", "its former data and keys"), nil, plan.State{"data and keys": "set aside"}, needs, func(ctx context.Context, w resource.Env) error {
+		survivor, err := w.Host(r.survivor.Name)
+		if err != nil {
+			return err
+		}
+		if _, err := r.send(ctx, survivor); err != nil {
+			return err
+		}
+		if err := r.member.SetAside(ctx, survivor, r.in.Desired.Now()); err != nil {
+			return err
+		}
+		w.AddNote(fmt.Sprintf("%s keeps its former data and keys in %s: delete them when the cluster is well", r.survivor.Name, r.member.Before()))
+		return nil
+	})
+	s.IsLarge = true
+	return s
+}
+
 // data returns the step that makes the survivor's etcd a cluster of one.
 func (r *recovering) data(needs []plan.ID) resource.Step {
 	from := "its own data"
@@ -84,27 +119,15 @@ func (r *recovering) data(needs []plan.ID) resource.Step {
 		if err != nil {
 			return err
 		}
-		before := r.member.Before()
-		now, err := facts.Probe(ctx, survivor, facts.Scope{Paths: []string{before}})
+		replaced, err := r.send(ctx, survivor)
 		if err != nil {
 			return err
-		}
-		_, replaced := now.Dirs[before]
-		if r.From != nil && !replaced {
-			snapshot, err := r.From.file.Snapshot()
-			if err != nil {
-				return err
-			}
-			defer snapshot.Close()
-			if err := r.member.Receive(ctx, survivor, snapshot, r.From.file.Manifest.Snapshot.Size); err != nil {
-				return err
-			}
 		}
 		if err := r.member.Replace(ctx, survivor, r.in.Desired.Now()); err != nil {
 			return err
 		}
 		if r.From == nil || !replaced && identity.HasEtcdData(r.in.Observed.Probes[r.survivor.Name]) {
-			w.AddNote(fmt.Sprintf("%s keeps its former data in %s: delete them when the cluster is well", r.survivor.Name, before))
+			w.AddNote(fmt.Sprintf("%s keeps its former data in %s: delete them when the cluster is well", r.survivor.Name, r.member.Before()))
 		}
 		return nil
 	})

@@ -87,6 +87,10 @@ func (r *recovering) warnOfBackup() {
 	if len(joined) > 0 {
 		r.warnf("the backup has no Node of %s: `drover apply` makes it again", listing.Short(joined, mostNamed))
 	}
+	if len(distrust) > 0 || r.From.otherKey(r.in.Observed.Probes[r.survivor.Name]) != "" {
+		r.warnf("the cluster gets the keys of the backup again. If one was rotated since because others have it, rotate it anew. " +
+			"Kubeconfigs and tokens of newer keys end, and pods that run on with them must be restarted")
+	}
 	if len(distrust) > 0 {
 		r.warnf("%s has another %s than the backup: such a host may not reach the API until `drover apply` has run, so run that at once", listing.Short(distrust, mostNamed), ca)
 	}
