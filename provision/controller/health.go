@@ -75,7 +75,7 @@ const (
 func (h *health) serve(ctx context.Context, address string, metrics prometheus.Gatherer, log *slog.Logger) (at string, stop func()) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
-		log.Error("health and metrics are not served: free the port, and restart the controller", "err", err)
+		log.Error("health and metrics are not served: restart the controller once it can listen there", "err", err)
 		return "", func() {}
 	}
 	log.Info("serving health and metrics", "address", listener.Addr().String())

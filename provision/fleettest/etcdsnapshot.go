@@ -20,7 +20,7 @@ func (h *Host) snapshot(s *hosttest.State, c hosttest.Call) host.Result {
 		return notSimulated(c)
 	}
 	if !s.Units[manifests.EtcdUnit].Active {
-		return host.Result{Exit: 1, Stderr: []byte("its etcd is not part of a quorum: connection refused\n")}
+		return host.Result{Exit: 1, Stderr: []byte("a read through etcd's quorum failed: connection refused\n")}
 	}
 	content := "a snapshot by " + h.Name
 	if err := s.MakeDirs(snapshotDir); err != nil {

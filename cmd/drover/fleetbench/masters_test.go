@@ -225,7 +225,7 @@ func put(t *testing.T, h *fleettest.Host, name string) {
 func TestSnapshotOfEtcd(t *testing.T) {
 	t.Parallel()
 	f := fleettest.New(t, drover, fleettest.Config{Masters: 3, Nodes: 1})
-	if out, code := invoke(f, "etcd", "snapshot"); code != 1 || !strings.Contains(out, "kube-master-3: no snapshot of etcd was taken: its etcd is not part of a quorum") {
+	if out, code := invoke(f, "etcd", "snapshot"); code != 1 || !strings.Contains(out, "kube-master-3: no snapshot of etcd was taken: a read through etcd's quorum failed") {
 		t.Errorf("without a cluster: exit %d\n%s", code, out)
 	}
 	apply(t, f)

@@ -15,6 +15,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -222,7 +223,8 @@ func (r *runner) acquireLock(ctx context.Context, basis provision.LockBasis) (er
 		return nil
 	}
 	r.held, err = r.client.Lock(ctx, basis, r.app.lockRequest(r.lock))
-	if few := (*provision.LockNoQuorumError)(nil); errors.As(err, &few) && r.lock.noQuorumFix != "" {
+	// Masters that answer and cannot store a claim, as on a full disk, are not to be brought back.
+	if errors.As(err, new(*provision.LockNoQuorumError)) && errors.As(err, new(*host.UnreachableError)) && r.lock.noQuorumFix != "" {
 		return diag.WithFix(err, r.lock.noQuorumFix)
 	}
 	return err

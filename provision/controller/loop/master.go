@@ -80,8 +80,11 @@ func (c *Chore) Run(ctx context.Context) {
 // master reads which master of which cluster this is. A machine that does not say so is left alone.
 func (c *Chore) master() (Master, error) {
 	text, err := os.ReadFile(membership.Path)
+	if os.IsNotExist(err) {
+		err = fmt.Errorf("%w: run `drover apply`", err)
+	}
 	if err != nil {
-		return Master{}, fmt.Errorf("%w: run `drover apply`", err)
+		return Master{}, err
 	}
 	note := membership.Parse(string(text))
 	if note.Cluster == "" || note.UID == "" || note.Host == "" {

@@ -165,6 +165,9 @@ func logsCause(l observed.Logs) (why, fix string, ofCertificate bool) {
 		return "the API server does not trust the kubelet's serving certificate", anew, true
 	case kube.KubeletUnauthorized:
 		return "the kubelet refuses the client certificate of the API server on " + l.Master, "check the clocks; `drover apply`, then restart the kubelet", false
+	case kube.KubeletOtherError:
+		return "the request of the API server on " + l.Master + " to the kubelet fails",
+			fmt.Sprintf("`kubectl get --raw /api/v1/nodes/%s/proxy/healthz` shows the error", l.Node.Name), false
 	case kube.KubeletForbidden:
 		return "the API server lacks the right to ask kubelets",
 			"`drover apply` restores the ClusterRoleBinding drover:kubelet-api-admin; kubelets notice it within 30 s", false

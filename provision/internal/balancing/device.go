@@ -119,8 +119,10 @@ func fixOf(err error, d lbconfig.Device) string {
 		return fmt.Sprintf("have the partition %s made, and give the user %s the role Manager in it", d.Partition, d.Units[0].User)
 	case errors.Is(err, icontrol.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
 		return "let the masters reach the urls of its services block, or wait until it has started"
+	case errors.Is(err, icontrol.ErrRefused), errors.Is(err, icontrol.ErrExists), errors.Is(err, icontrol.ErrInUse):
+		return "correct that on the BIG-IP"
 	}
-	return "correct that on the BIG-IP"
+	return "remove the cause that the error names"
 }
 
 // Removal is the step that empties a device. It is always performed, because a device does not show whether it is saved:

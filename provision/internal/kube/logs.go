@@ -25,6 +25,7 @@ const (
 	KubeletUntrusted     LogsFailure = "untrusted"    // any other defect of its certificate
 	KubeletUnauthorized  LogsFailure = "unauthorized" // it does not accept the API server's client certificate
 	KubeletForbidden     LogsFailure = "forbidden"    // it finds that the API server lacks the right
+	KubeletOtherError    LogsFailure = "other error"  // the API server's request failed in a way that drover does not know
 )
 
 const (
@@ -107,7 +108,7 @@ func logsFailure(err error) LogsFailure {
 		return ""
 	case strings.Contains(text, "remote error: tls: internal error"):
 		return KubeletNoCertificate
-	case strings.Contains(text, "remote error: tls: "):
+	case strings.Contains(text, "remote error: tls: ") && strings.Contains(text, "certificate"):
 		return KubeletUnauthorized
 	case strings.Contains(text, "x509: certificate has expired"):
 		return KubeletExpired
@@ -116,5 +117,10 @@ func logsFailure(err error) LogsFailure {
 	case strings.Contains(text, "x509: "):
 		return KubeletUntrusted
 	}
-	return KubeletUnreached
+	for _, silence := range []string{"dial tcp", "connection reset", "connection lost", "broken pipe", "timeout", "timed out", "deadline exceeded", "EOF"} {
+		if strings.Contains(text, silence) {
+			return KubeletUnreached
+		}
+	}
+	return KubeletOtherError
 }

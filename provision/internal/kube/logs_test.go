@@ -26,6 +26,8 @@ func TestWhyLogsFail(t *testing.T) {
 		errors.New("ssh: connection reset by peer"):                          "",
 		fmt.Errorf("get: %w", context.DeadlineExceeded):                      KubeletUnreached,
 		onTheWay("dial tcp 10.0.0.2:10250: connect: connection refused"):     KubeletUnreached,
+		onTheWay("remote error: tls: protocol version not supported"):        KubeletOtherError,
+		onTheWay("http: server gave HTTP response to HTTPS client"):          KubeletOtherError,
 		onTheWay("remote error: tls: internal error"):                        KubeletNoCertificate,
 		onTheWay(verify + "certificate has expired or is not yet valid"):     KubeletExpired,
 		onTheWay(verify + "certificate is valid for 10.0.0.3, not 10.0.0.2"): KubeletOtherAddress,

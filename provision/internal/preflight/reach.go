@@ -84,7 +84,7 @@ func portUnreachable(r checkInput) diag.Problems {
 			})
 		}
 	}
-	all = append(all, untested(r.Reach.CannotConnect, "sshd's AllowTcpForwarding", "its connections to other hosts could not be tested")...)
+	all = append(all, untested(r.Reach.CannotConnect, "a tunnel through its sshd", "its connections to other hosts could not be tested")...)
 	return append(all, untested(r.Reach.CannotListen, "a port to listen on", "connections to its ports could not be tested")...)
 }
 
@@ -143,8 +143,10 @@ func cause(a Attempt) string {
 		return fmt.Sprintf("a firewall of either (`nft list ruleset | grep %d`), or one between them, drops it", a.At.Port())
 	case Refused:
 		return fmt.Sprintf("a firewall of either (`nft list ruleset | grep %d`), or one between them, rejects it", a.At.Port())
+	case NoRoute:
+		return fmt.Sprintf("look at `ip route get %s` on %s, and for a firewall that rejects it", a.At.Addr(), a.From)
 	}
-	return fmt.Sprintf("look at `ip route get %s` on %s, and for a firewall that rejects it", a.At.Addr(), a.From)
+	return "the log of sshd on " + a.From + " may say why it could not connect"
 }
 
 // maxListed is the maximum number of names in a message.

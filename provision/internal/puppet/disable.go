@@ -103,6 +103,7 @@ func (o Hold) waitUntilIdle(ctx context.Context, h host.Reader, a Agent, now Sta
 	if !now.Running() {
 		return nil
 	}
+	running := errors.New("is running")
 	err := wait.For(ctx, wait.Condition{
 		What: "Puppet's agent on " + h.Name() + " to end its run", Limit: o.Wait, Every: pollInterval,
 		Check: func(ctx context.Context) error {
@@ -111,13 +112,13 @@ func (o Hold) waitUntilIdle(ctx context.Context, h host.Reader, a Agent, now Sta
 				return err
 			}
 			if l.Running() && !o.Caller.Is(l.State) {
-				return fmt.Errorf("the Puppet agent on %s is running (pid %d)", h.Name(), l.PID)
+				return fmt.Errorf("the Puppet agent on %s %w (pid %d)", h.Name(), running, l.PID)
 			}
 			return nil
 		},
 	}, o.Waiting)
 	var late *wait.TimeoutError
-	if errors.As(err, &late) {
+	if errors.As(err, &late) && (errors.Is(late.Last, running) || errors.Is(late.Last, context.DeadlineExceeded)) { // else it could not be asked
 		return &BusyError{Host: h.Name(), Err: err}
 	}
 	return err

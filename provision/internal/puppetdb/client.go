@@ -87,8 +87,11 @@ func loopbackOnly(_ context.Context, _, address string, _ syscall.RawConn) error
 
 func (a Access) tls() (*tls.Config, error) {
 	pair, err := tls.LoadX509KeyPair(a.Cert, a.Key)
-	if err != nil {
+	if errors.Is(err, os.ErrPermission) || errors.Is(err, os.ErrNotExist) { // Puppet has other paths for each user
 		return nil, fmt.Errorf("the client certificate for PuppetDB: %w: run it as a user who may read %s, or give cert, key and ca", err, a.Key)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the client certificate for PuppetDB, %s with %s: %w", a.Cert, a.Key, err)
 	}
 	pem, err := os.ReadFile(a.CA)
 	if err != nil {
@@ -234,6 +237,8 @@ func (c *Client) requestError(ctx context.Context, entity string, err error) err
 		return fmt.Errorf("%s: %s: %w", c.host, what, err)
 	case errors.As(err, &unverified):
 		return &host.AuthError{Host: c.host, Err: fmt.Errorf("%s: %w", what, err), Fix: "see that the URL has the name that is in PuppetDB's certificate, and that ca is the CA that signed it"}
+	case errors.As(err, &op) && op.Op == "remote error" && !strings.Contains(op.Err.Error(), "certificate"):
+		return &host.AuthError{Host: c.host, Err: fmt.Errorf("%s: %w", what, err), Fix: "PuppetDB's log says why it ended the TLS handshake"}
 	case errors.As(err, &op) && op.Op == "remote error":
 		return &host.AuthError{Host: c.host, Err: fmt.Errorf("%s: it rejects the client certificate: %w", what, err), Fix: "use one that Puppet's CA has signed: puppetdb { cert, key }"}
 	}

@@ -42,7 +42,7 @@ snapshot_of_own_data() {
 }
 
 restore_snapshot() {
-	status=$("$bin/etcdutl" snapshot status snapshot.db -w json) || die "it is no snapshot of etcd"
+	status=$("$bin/etcdutl" snapshot status snapshot.db -w json) || die "etcdutl could not read the snapshot"
 	have=$(printf '%s\n' "$status" | sed -n 's/.*"revision":\([0-9][0-9]*\).*/\1/p')
 	[ -n "$have" ] || die "etcdutl does not tell the snapshot's revision"
 	bump=$((revision - have))

@@ -5,7 +5,7 @@ file=$1 bin=$2
 
 # etcdutl does not look at the digest.
 intact "$file" || die "it is not what its digest says"
-status=$("$bin/etcdutl" snapshot status "$file" -w json) || die "it is no snapshot"
+status=$("$bin/etcdutl" snapshot status "$file" -w json) || die "etcdutl could not read it"
 size=$(stat -c %s -- "$file") && sum=$(sha256sum -- "$file") || exit 74
 
 echo "@@drover-snapshot@@ status $status"

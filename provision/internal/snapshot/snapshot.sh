@@ -21,7 +21,7 @@ trap 'exit 74' HUP INT TERM PIPE
 # After it has read through the quorum it knows all that was confirmed before.
 # (etcdctl's own check of an etcd's health would fail where there is no room to write, which
 # is when a snapshot is wanted most.)
-said=$(ctl --command-timeout=10s get --keys-only health 2>&1) || die "its etcd is not part of a quorum: $said"
+said=$(ctl --command-timeout=10s get --keys-only health 2>&1) || die "a read through etcd's quorum failed: $said"
 said=$(ctl --command-timeout=10s endpoint status -w json) || die "its etcd does not tell its revision"
 least=$(printf '%s\n' "$said" | revision)
 [ -n "$least" ] || die "its etcd does not tell its revision"
@@ -34,7 +34,7 @@ size=$(stat -c %s -- "$tmp") || exit 74
 # Whole pages, and the digest.
 [ $((size % 512)) -eq 32 ] || die "what etcd sent is no whole snapshot: $size bytes"
 intact "$tmp" || die "what etcd sent is not what its digest says"
-status=$("$bin/etcdutl" snapshot status "$tmp" -w json) || die "what etcd sent is no snapshot"
+status=$("$bin/etcdutl" snapshot status "$tmp" -w json) || die "etcdutl could not read what etcd sent"
 have=$(printf '%s\n' "$status" | revision)
 # An etcd that nothing was written to is at 1, and its snapshot at 0.
 [ "${have:-0}" -ge "$least" ] || [ "$least" -le 1 ] || die "the snapshot is of revision ${have:-0}, and etcd was at $least before"

@@ -185,7 +185,7 @@ func TestSnapshotsOfARealEtcd(t *testing.T) {
 	t.Run("a copy", func(t *testing.T) { copies(t, a, last) })
 	t.Run("what is broken gets no name", func(t *testing.T) { broken(t, a) })
 	etcd.Stop()
-	if _, err := take(t.Context(), master{shell: "/bin/sh"}, noon, a); err == nil || !strings.HasPrefix(err.Error(), "m1: no snapshot of etcd was taken: its etcd is not part of a quorum: ") {
+	if _, err := take(t.Context(), master{shell: "/bin/sh"}, noon, a); err == nil || !strings.HasPrefix(err.Error(), "m1: no snapshot of etcd was taken: a read through etcd's quorum failed: ") {
 		t.Errorf("of an etcd that is not there: %v", err)
 	}
 }
@@ -267,7 +267,7 @@ func broken(t *testing.T, a layout) {
 		"cut off":        {`truncate -s -512 "$f"`, "is not what its digest says"},
 		"torn":           {`truncate -s -1 "$f"`, "is no whole snapshot"},
 		"another byte":   {`printf x | dd of="$f" bs=1 seek=9000 conv=notrunc 2>/dev/null`, "is not what its digest says"},
-		"not a database": {`head -c 512 /dev/zero >"$f"; head -c 512 /dev/zero | sha256sum | cut -c1-64 | xxd -r -p >>"$f"`, "is no snapshot"},
+		"not a database": {`head -c 512 /dev/zero >"$f"; head -c 512 /dev/zero | sha256sum | cut -c1-64 | xxd -r -p >>"$f"`, "etcdutl could not read"},
 		"an older one":   {`cp "$(ls ` + a.dir + `/etcd-* | head -n 1)" "$f"; ` + a.bin + `/etcdctl "$@" >/dev/null 2>&1`, "the snapshot is of revision 8, and etcd was at "},
 		"refused":        {`exit 1`, "etcdctl could not save it"},
 	} {

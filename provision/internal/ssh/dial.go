@@ -191,10 +191,11 @@ func (a *attempt) explain(ctx context.Context, err error) error {
 	} else if slices.Contains(busyBanners, a.banner) {
 		return &host.UnreachableError{Host: a.hop.Name, Op: op, Err: &busyError{a.banner}, Fix: busyFix}
 	}
-	return &host.UnreachableError{
-		Host: a.hop.Name, Op: op, Err: err,
-		Fix: fmt.Sprintf("is the machine on, and is this its address? `%s` must work from here", a.hop.testCommand()),
+	fix := fmt.Sprintf("`%s` must work from here", a.hop.testCommand())
+	if a.banner == "" && !a.trusted { // otherwise it has answered
+		fix = "is the machine on, and is this its address? " + fix
 	}
+	return &host.UnreachableError{Host: a.hop.Name, Op: op, Err: err, Fix: fix}
 }
 
 // testCommand returns an ssh command with which the operator can test the connection.
@@ -212,6 +213,9 @@ func (a *attempt) authFix(err error) string {
 		a.hop.testCommand(), a.hop.User)
 	if n := a.ids.asked; n < len(a.ids.signers) && strings.Contains(strings.ToLower(err.Error()), "too many authentication failures") {
 		return fmt.Sprintf("sshd disconnects after %d keys (MaxAuthTries): name the right one, which is then tried first: ssh { identity_file = … }, or IdentityFile in ssh_config", n)
+	}
+	if said := strings.ToLower(err.Error()); !strings.Contains(said, "unable to authenticate") && !strings.Contains(said, "authentication failures") {
+		text = fmt.Sprintf("`%s` must work without a prompt; the log of sshd there may say more", a.hop.testCommand()) // no key was refused
 	}
 	if len(a.ids.locked) > 0 {
 		text = fmt.Sprintf("`ssh-add %s`, or run drover on a terminal, where it asks for the passphrase. If that is not the key: %s", a.ids.locked[0], text)

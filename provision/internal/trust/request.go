@@ -111,7 +111,7 @@ func (r *Request) Parse(out []byte) (*Bundle, error) {
 			return nil, err
 		}
 		if len(signed) == 0 {
-			return nil, fmt.Errorf("nothing was signed with %s: is openssl installed?", ca.Key.Path)
+			return nil, fmt.Errorf("nothing was signed with %s: `sudo openssl pkey -noout -in %[1]s` there shows whether openssl runs and can read it", ca.Key.Path)
 		}
 		a := clientCert{until: r.until}
 		if a.cert, a.key, err = draft.Signed(signed, cert); err != nil {

@@ -89,7 +89,7 @@ func TestALookTakesNoKey(t *testing.T) {
 	}
 	for _, without := range []string{"openssl", "base64"} {
 		_, err := request.Parse(master(strings.ReplaceAll(request.Script(), "| "+without, "| no-such-program 2>/dev/null ")))
-		if err == nil || !strings.Contains(err.Error(), "is openssl installed?") {
+		if err == nil || !strings.Contains(err.Error(), "nothing was signed with") {
 			t.Errorf("without %s: %v", without, err)
 		}
 	}

@@ -205,6 +205,9 @@ func (s *stage) checkKubelets(ctx context.Context, w resource.Env) error {
 				if err != nil {
 					return err
 				}
+				if res.Exit != 0 {
+					return fmt.Errorf("the old CA stays, because %s on %s could not be read: %w", file, h.Name, res.Err())
+				}
 				if cert, err := pki.Describe(res.Stdout); err != nil || cert.IssuerKeyID != issuer {
 					return fmt.Errorf("the old CA stays, because %s on %s is no certificate of the new one: delete %s there, and run this again",
 						file, h.Name, desired.KubeletIssuerPath)
