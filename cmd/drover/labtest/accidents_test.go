@@ -71,8 +71,8 @@ func (c *cluster) ownDisks(t testing.TB, machines ...string) {
 	c.Must(t, append([]string{"power", "on"}, machines...)...)
 }
 
-// fillDisk leaves 0 bytes on a machine of ownDisks, also for root. What the machine deletes later, as a kubelet does
-// with images, is free until the next call.
+// fillDisk leaves 0 bytes on a machine of ownDisks, also for root. It stays so until freeDisk, whatever the machine
+// deletes.
 func (c *cluster) fillDisk(t testing.TB, machine string) {
 	t.Helper()
 	c.Must(t, "disk", "fill", machine)

@@ -26,7 +26,9 @@ func TestAccidentsAreReal(t *testing.T) {
 	t.Run("full disk", func(t *testing.T) {
 		const dirs = "/ /opt /var/lib/etcd /var/lib/kubelet /var/lib/containerd"
 		const write = "for d in " + dirs + "; do head -c 8192 /dev/zero 2>&1 >$d/written; done 2>&1 | grep -c 'No space left'; true"
+		c.ssh(t, master, "fallocate -l 50M /opt/old")
 		c.fillDisk(t, master)
+		c.ssh(t, master, "rm /opt/old; sync -f /opt")
 		prints(t, master, "df --output=avail "+dirs, "Avail 0 0 0 0 0")
 		prints(t, master, write, "5")
 		c.freeDisk(t, master)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"strconv"
 
 	"golang.org/x/sys/unix"
 
@@ -70,7 +72,7 @@ func UnmountVolumes(dir state.Dir) error {
 }
 
 // Fill takes all free blocks of the machine's volume, for a file that the machine does not see. They are not
-// written, so they take no room on the host.
+// written, so they take no room on the host. The disk stays full until Free, as under a runaway writer.
 func (p Power) Fill(context.Context) error {
 	if !p.onVolume() {
 		return fmt.Errorf("it shares the disk of this machine: `drover-lab disk own %s` gives it its own", p.Machine.Name)
@@ -93,8 +95,26 @@ func (p Power) Fill(context.Context) error {
 			return fmt.Errorf("%s: %w", f.Name(), err)
 		}
 	}
-	return nil
+	return p.reserve(1 << 23) // 32 GiB: what the machine deletes from now on does not become available
 }
 
 // Free gives back what Fill took.
-func (p Power) Free(context.Context) error { return os.RemoveAll(p.disk("filler")) }
+func (p Power) Free(context.Context) error {
+	if !p.onVolume() {
+		return nil
+	}
+	return errors.Join(os.RemoveAll(p.disk("filler")), p.reserve(4096)) // ext4's documented default
+}
+
+// reserve sets how many free blocks of 4 KiB ext4 keeps from all users of the mounted volume, root included.
+func (p Power) reserve(blocks int) error {
+	var s unix.Stat_t
+	if err := unix.Stat(p.disk(), &s); err != nil {
+		return err
+	}
+	device, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(s.Dev), unix.Minor(s.Dev)))
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join("/sys/fs/ext4", filepath.Base(device), "reserved_clusters"), []byte(strconv.Itoa(blocks)), 0)
+}
