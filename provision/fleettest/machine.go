@@ -88,6 +88,7 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle("drover-puppet-release", puppetEnable)
 	m.Handle("drover-fact-changing", factChanging)
 	m.HandleScript("# drover bird", h.bird)
+	m.HandleScript("# drover containerd", askContainerd)
 	// An empty journal and no listening ports.
 	m.HandleScript("# drover evidence", func(*hosttest.State, hosttest.Call) host.Result {
 		return host.Result{Stdout: []byte("@@drover-evidence@@ journal\n@@drover-evidence@@ listeners\n@@drover-evidence@@ end\n")}
@@ -135,7 +136,7 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 		return host.Result{Stdout: []byte("NRestarts=0\nExecMainStartTimestampMonotonic=1000000\nuptime=86400.00\n")}
 	})
 	m.Handle("drover-etcd-snapshot-read", readSnapshot)
-	conf := hosttest.Config{Keys: []ssh.PublicKey{f.key}, Latency: f.conf.Latency, Bandwidth: f.conf.Bandwidth, Tunnel: f.tunnel}
+	conf := hosttest.Config{Keys: []ssh.PublicKey{f.key}, Latency: f.conf.Latency, Bandwidth: f.conf.Bandwidth, Tunnel: tunnelFrom(h)}
 	if f.conf.Host != nil {
 		f.conf.Host(name, &conf)
 	}

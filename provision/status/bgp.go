@@ -94,6 +94,7 @@ func (b BGPStatus) Problems() (lines []string) {
 }
 
 func (b BGPStatus) problems() (ps problems) {
+	const seeCalico = "see that calico-node runs there: `kubectl -n kube-system get pods -o wide`"
 	const bothEnds = "`drover bgp status` shows both ends"
 	for _, f5 := range b.BigIPs {
 		configure := "`drover apply` configures the BIG-IP"
@@ -106,7 +107,7 @@ func (b BGPStatus) problems() (ps problems) {
 			switch {
 			case s.Why == hostUnreachable: // reported once, not for each BIG-IP
 			case s.AtHost == nil:
-				ps.add(harmRoutes, "see that calico-node runs there: `kubectl -n kube-system get pods -o wide`", "%s: its session with %s is not known: %s", s.Host, f5.Name, s.Why)
+				ps.add(harmRoutes, seeCalico, "%s: its session with %s is not known: %s", s.Host, f5.Name, s.Why)
 			case !s.AtHost.Up():
 				ps.add(harmRoutes, configure+"; open TCP 179 between them; "+bothEnds,
 					"%s: its session with %s is %s", s.Host, f5.Name, strings.TrimSuffix(s.AtHost.State+", "+s.AtHost.Reason, ", "))
@@ -121,6 +122,9 @@ func (b BGPStatus) problems() (ps problems) {
 		}
 	}
 	for _, m := range b.Mesh {
+		if len(b.BigIPs) == 0 && m.Why != "" && m.Why != hostUnreachable { // otherwise it was said above
+			ps.add(harmRoutes, seeCalico, "%s: its sessions with other hosts are not known: %s", m.Host, m.Why)
+		}
 		if len(m.Down) > 0 {
 			ps.add(harmRoutes, "open TCP 179 between them; "+bothEnds, "%s: sessions with other hosts are down: %s", m.Host, strings.Join(m.Down, ", "))
 		}

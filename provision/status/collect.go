@@ -16,6 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/evidence"
+	"github.com/droverctl/drover/provision/internal/health"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/observed"
@@ -50,17 +51,20 @@ func (o *Observation) Status(ctx context.Context) Status {
 		out.API.Text = err.Error()
 	}
 	var network map[string]string
-	var unreached map[string][]string
+	var broken []link
+	var networkErr, linksErr error
 	var unserved problems
 	var asked sync.WaitGroup // runs in parallel with the queries below
 	if err == nil {
-		asked.Go(func() { network = o.networkTrouble(ctx) })
-		asked.Go(func() { unserved = o.unservedProblems(ctx) })
+		asked.Go(func() { network, networkErr = networkTrouble(ctx, o) })
+		asked.Go(func() { unserved = unservedProblems(ctx, o) })
 	}
 	asked.Go(func() {
-		unreached = o.unreachedAPIs(ctx)
-		out.rules = o.blockingRules(ctx, unreached)
+		broken, linksErr = brokenLinks(ctx, o)
+		out.rules = blockingRules(ctx, o, broken)
 	})
+	asked.Go(func() { out.Inventory = o.differences(ctx) })
+	asked.Go(func() { out.BGP = o.BGP(ctx) })
 	for _, h := range o.Cluster.Hosts() {
 		out.Hosts = append(out.Hosts, o.hostStatus(h, nodes, err))
 		delete(nodes, h.Name) // the Nodes that remain are not in the inventory
@@ -69,7 +73,6 @@ func (o *Observation) Status(ctx context.Context) Status {
 	out.Strangers = append(out.Strangers, slices.Sorted(maps.Keys(nodes))...)
 	out.Authorities = o.authorities()
 	out.Etcd = o.etcdStatus(ctx)
-	out.BGP = o.BGP(ctx)
 	asked.Wait()
 	requests := map[string]int{}
 	for _, w := range assess.WaitingKubelets(o.State, o.Source.Now()) {
@@ -77,10 +80,16 @@ func (o *Observation) Status(ctx context.Context) Status {
 	}
 	for i, h := range out.Hosts {
 		out.Hosts[i].Node.CertificateRequests = requests[h.Name]
-		out.Hosts[i].Network, out.Hosts[i].UnreachedAPIs = network[h.Name], unreached[h.Name]
+		out.Hosts[i].Network = network[h.Name]
 	}
-	out.Inventory, out.running = o.differences(ctx), append(o.runningProblems(), unserved...)
-	out.running = append(out.running, o.markHeld(ctx, out.Hosts)...)
+	out.noteLinks(broken)
+	unknown, unasked := unseen(o, out)
+	unknown.unknown("whether calico-node is ready", networkErr)
+	unknown.unknown("whether all hosts reach the masters", linksErr)
+	if out.API.OK {
+		unknown = append(unknown, notePressures(ctx, o.State.API.Snapshot, out.Hosts)...)
+	}
+	out.running, out.Unasked = slices.Concat(o.runningProblems(), unserved, o.markHeld(ctx, out.Hosts), unknown), unasked
 	out.Problems = out.findProblems().lines()
 	return out
 }
@@ -142,6 +151,9 @@ func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeSta
 			out.Components[i].Unstarted = false
 		}
 	}
+	if !out.isNew() { // a new host gets the whole preflight
+		checkMachine(o, h, &out)
+	}
 	out.Certificates = o.certificates(h.Name)
 	return out
 }
@@ -165,6 +177,9 @@ func (o *Observation) components(hostname string) []Component {
 				c.State = "unknown"
 			case unit.Load == "not-found":
 				c.State = "absent"
+			}
+			if a := snap.Running.Answers[r.Name]; a.Verdict == health.Silent || a.Verdict == health.Unhealthy {
+				c.Trouble, c.Silent = a.Text, a.Verdict == health.Silent
 			}
 			byName[name] = c
 		case resource.Artifact:

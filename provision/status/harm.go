@@ -8,16 +8,18 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 )
 
-// harm ranks a problem. The worst has the lowest value, and is listed first.
+// harm ranks a problem. The lowest value is listed first: the worst, but a cause before its effects.
 type harm int
 
 const (
-	harmQuorum  harm = iota + 1 // etcd has no quorum, or no master is left
+	harmCause   harm = iota + 1 // a master's disk, link or hanging unit, which explains the state of etcd or the API
+	harmQuorum                  // etcd has no quorum, or no master is left
 	harmAPI                     // nothing in the cluster can be changed
 	harmRefused                 // `drover apply` refuses to run, and so mends none of the problems below
-	harmClients                 // requests through the BIG-IPs fail
 	harmMember                  // etcd works, but is closer to the loss of its quorum
 	harmHost                    // a host does not do its work
+	harmClients                 // requests through the BIG-IPs fail
+	harmEffect                  // something fails on a host, and a problem above may be why
 	harmRoutes                  // a BGP session or a route is missing; other routes may serve
 	harmLater                   // all works now, but that ends, or a protection is missing
 	harmDrift                   // the cluster is not as the inventory says

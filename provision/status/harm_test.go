@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
@@ -20,7 +21,7 @@ func checked(t *testing.T, s Status) (texts []string) {
 	t.Helper()
 	ps := s.findProblems()
 	for _, p := range ps {
-		if p.harm < harmQuorum || p.harm > harmDrift || !command.MatchString(p.fix) && !diag.HasFix(p.text) {
+		if p.harm < harmCause || p.harm > harmDrift || !command.MatchString(p.fix) && !diag.HasFix(p.text) {
 			t.Errorf("no harm or no fix: %+v", p)
 		}
 	}
@@ -86,11 +87,11 @@ func TestWorstFirst(t *testing.T) {
 	s.Strangers, s.Refusals = []string{"old"}, []Refusal{{Text: "refused"}}
 	s.Hosts[0].Node = NodeStatus{Why: "is not Ready"}
 	s.BGP.Mesh = []MeshStatus{{Host: "m1", Down: []string{"m2: Idle"}}}
-	s.running = (&Observation{Result: assess.Result{
+	s.running = (&Observation{Source: observed.Source{Now: time.Now}, Result: assess.Result{
 		Cluster: &inventory.Cluster{}, State: &observed.State{},
 		Faults: []string{"no snapshot", "a drop-in", "no address"}, Risks: []string{"no snapshot"}, Outages: []string{"no address"},
 	}}).runningProblems()
-	want := []string{"refused", "no address", "etcd: ", "a drop-in", "n: the node", "m1: sessions", "no snapshot", "old: "}
+	want := []string{"refused", "etcd: ", "a drop-in", "no address", "n: the node", "m1: sessions", "no snapshot", "old: "}
 	if got := checked(t, s); !slices.EqualFunc(got, want, strings.HasPrefix) {
 		t.Errorf("got %q", got)
 	}

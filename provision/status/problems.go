@@ -90,7 +90,12 @@ func (s Status) findProblems() (ps problems) {
 		ps.add(harmDrift, "`drover apply` makes it", "there is no cluster %q yet", s.Cluster)
 		return ps
 	}
-	ps = append(ps, s.controlProblems()...)
+	for _, h := range s.Hosts {
+		if !s.isRefused(h.Name) {
+			ps = append(ps, h.failures...)
+		}
+	}
+	ps = slices.Concat(ps, s.peerProblems(), s.controlProblems())
 	for _, h := range s.Hosts {
 		if s.API.OK && h.Node.Why == NoNode && !h.isNew() {
 			ps.add(harmHost, missingNodeFix, missingNode, h.Name)
@@ -118,7 +123,7 @@ func (s Status) findProblems() (ps problems) {
 	}
 	for _, h := range s.Hosts {
 		if s.API.OK && !h.Node.Ready && h.Node.Why != NoNode && !h.isNew() {
-			ps.add(harmHost, fmt.Sprintf("mend the host's other problems first; `kubectl describe node %s` says more", h.Name), "%s: the node %s", h.Name, h.Node.Why)
+			ps.add(harmEffect, fmt.Sprintf("mend the host's other problems first; `kubectl describe node %s` says more", h.Name), "%s: the node %s", h.Name, h.Node.Why)
 		}
 	}
 	return slices.Concat(ps, s.sessions().problems(), s.driftProblems(len(causes)))
@@ -142,12 +147,14 @@ func (s Status) hostProblems(h HostStatus) (ps problems) {
 	}
 	for _, c := range h.Components {
 		start := fmt.Sprintf("`drover apply` starts it; if it stops again, `journalctl -u %s` there says why", c.Unit)
-		switch {
+		switch cause := mendFirst(s, h, c); {
 		case c.Unstarted: // see driftProblems
-		case !c.Up() && c.Why != "":
-			ps.add(harmHost, start, "%s: %s is %s; %s", h.Name, c.Unit, c.State, c.Why)
+		case cause != "":
+			ps.add(harmEffect, "mend "+cause+" first; `drover status` shows what is left after that", "%s: %s", h.Name, c.condition())
+		case c.Trouble != "":
+			ps = append(ps, troubleProblem(s, h, c))
 		case !c.Up():
-			ps.add(harmHost, start, "%s: %s is %s", h.Name, c.Unit, c.State)
+			ps.add(harmHost, start, "%s: %s", h.Name, c.condition())
 		case c.Version == "" && c.Unit == "" && !h.isNew():
 			ps.add(harmHost, "`drover apply` installs it", "%s: %s is absent", h.Name, c.Name)
 		}
@@ -155,12 +162,13 @@ func (s Status) hostProblems(h HostStatus) (ps problems) {
 	if h.isNew() {
 		return ps
 	}
+	ps = append(ps, h.pressureProblems()...)
 	if s.networkFails(h) {
 		why, log, has := strings.Cut(h.Network, seeLog)
 		if !has {
 			log = "`kubectl -n kube-system describe pods -l k8s-app=calico-node`"
 		}
-		ps.add(harmHost, "remove the cause that "+log+" shows", "%s: %s", h.Name, why)
+		ps.add(harmEffect, "remove the cause that "+log+" shows", "%s: %s", h.Name, why)
 	}
 	for _, c := range h.Certificates {
 		switch {
@@ -208,12 +216,17 @@ func (s Status) driftProblems(listed int) (ps problems) {
 	return ps
 }
 
+// Hindered reports whether something is wrong with the host's machine or network.
+func (h HostStatus) Hindered() bool {
+	return h.Network != "" || len(h.UnreachedAPIs)+len(h.UnreachedPeers)+len(h.FailedChecks)+len(h.Node.Pressures) > 0
+}
+
 // Troubled returns the reachable hosts that do not do their work, in the inventory's order. A BGP session that is down
 // does not count, because it is down at the healthy end too.
 func (s Status) Troubled() (names []string) {
 	for _, h := range s.Hosts {
-		stopped := slices.ContainsFunc(h.Components, func(c Component) bool { return !c.Up() && !c.Unstarted })
-		if h.Unreachable == "" && (stopped || s.API.OK && !h.Node.Ready || h.Network != "" || len(h.UnreachedAPIs) > 0) {
+		stopped := slices.ContainsFunc(h.Components, func(c Component) bool { return !c.Works() && !c.Unstarted })
+		if h.Unreachable == "" && (stopped || s.API.OK && !h.Node.Ready || h.Hindered()) {
 			names = append(names, h.Name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/evidence"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -14,44 +15,40 @@ import (
 // runningProblems lists what is wrong although the units are active: the settings of others, then other programs and
 // missing rules. Hosts with the same problem share a line.
 func (o *Observation) runningProblems() (ps problems) {
-	var order []string
-	hosts := map[string][]string{}
-	add := func(host, text string) {
-		if hosts[text] == nil {
-			order = append(order, text)
-		}
-		hosts[text] = append(hosts[text], host)
-	}
+	var flaws alike
 	for _, r := range o.Wanted.Resources {
 		if u, ok := r.(resource.Unit); ok {
 			if flaw := resource.Flaw(u, o.State.Probes[u.Host]); flaw != "" {
-				add(u.Host, fmt.Sprintf("%s is active, but %s", u.Name, flaw))
+				flaws.add(u.Host, fmt.Sprintf("%s is active, but %s", u.Name, flaw))
 			}
 		}
 	}
 	for _, h := range o.Cluster.Hosts() {
 		if o.State.Probes[h.Name].Running.Calico == facts.RulesMissing {
-			add(h.Name, "Calico's rules are gone from the kernel")
+			flaws.add(h.Name, "Calico's rules are gone from the kernel")
 		}
 	}
+	effects := assess.KubeletFaults(o.Result, o.Source.Now())
 	for _, fault := range o.Faults {
 		rank := harmHost
 		if slices.Contains(o.Outages, fault) {
 			rank = harmClients
 		} else if slices.Contains(o.Risks, fault) {
 			rank = harmLater
+		} else if slices.Contains(effects, fault) {
+			rank = harmEffect
 		}
 		ps.adopt(rank, "see `drover help drift`", fault)
 	}
-	for _, text := range order {
-		ps.add(harmHost, "`drover apply`", "%s: %s", listing.Short(hosts[text], maxCauses), text)
+	for _, line := range flaws.lines() {
+		ps.add(harmHost, "`drover apply`", "%s", line)
 	}
 	return ps
 }
 
 // unservedProblems names the Services of type LoadBalancer that have no ready pod. `drover check` does not, because
 // `drover apply` cannot mend that.
-func (o *Observation) unservedProblems(ctx context.Context) (ps problems) {
+func unservedProblems(ctx context.Context, o *Observation) (ps problems) {
 	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
 	defer cancel()
 	found := o.State.API.Balancing.WithPods(ctx, o.State.Access)

@@ -28,6 +28,8 @@ type Status struct {
 	// Problems is empty if the cluster is healthy. The worst comes first, and each has its fix, after diag.FixInline
 	// or, in a problem of several lines, on a line of its own.
 	Problems []string `json:"problems"`
+	// Unasked names the units that a setting keeps drover from asking. That is no problem, but not all is known to be well.
+	Unasked []string `json:"unasked,omitempty"`
 
 	rules   problems // firewall rules that block the API port
 	running problems // what is wrong although the units are active
@@ -45,6 +47,12 @@ type HostStatus struct {
 	Network string `json:"network,omitempty"`
 	// UnreachedAPIs are the masters whose running API server the host cannot connect to.
 	UnreachedAPIs []string `json:"unreached_apis,omitempty"`
+	// UnreachedPeers are the masters whose running etcd this master cannot connect to.
+	UnreachedPeers []string `json:"unreached_peers,omitempty"`
+	// FailedChecks are the checks of the preflight that it fails now, such as "disk-free".
+	FailedChecks []string `json:"failed_checks,omitempty"`
+
+	failures problems // those of FailedChecks
 }
 
 // Component is one program on a host.
@@ -56,10 +64,16 @@ type Component struct {
 	Why     string `json:"why,omitempty"`     // why the unit is not active
 	// Unstarted means that `drover apply` has never started the unit.
 	Unstarted bool `json:"unstarted,omitempty"`
+	// Trouble says how an active unit fails on its health port or socket. Silent means that it does not reply at all.
+	Trouble string `json:"trouble,omitempty"`
+	Silent  bool   `json:"-"`
 }
 
 // Up reports whether the component's unit is active, or it has none.
 func (c Component) Up() bool { return c.Unit == "" || c.State == "active" }
+
+// Works reports whether the component is up, and not known to fail.
+func (c Component) Works() bool { return c.Up() && c.Trouble == "" }
 
 // Expiry is when a certificate expires.
 type Expiry struct {
@@ -84,6 +98,8 @@ type NodeStatus struct {
 	Why      string `json:"why,omitempty"`  // why it is not ready
 	// CertificateRequests counts the requests of its kubelet that were not issued, while it waits for a certificate.
 	CertificateRequests int `json:"certificate_requests,omitempty"`
+	// Pressures are the conditions under which its kubelet evicts pods, such as "DiskPressure".
+	Pressures []string `json:"pressures,omitempty"`
 }
 
 // Health says whether a service is healthy, and if not, why.

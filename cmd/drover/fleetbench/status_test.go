@@ -38,7 +38,7 @@ func TestStatusShowsWhatItCanSee(t *testing.T) {
 			})
 		}, 2, append(rows, "not well\n  kube-node-1: calico-node is not Ready: container c CrashLoopBackOff, "+
 			"last ended with exit code 1: Error\n    fix: remove the cause that `kubectl -n kube-system logs calico-node-x -c c` shows\n"+
-			"  kube-master-1: not started yet: kube-scheduler.service\n    fix: `drover apply`"), "is inactive"},
+			"  kube-master-1: its sessions with other hosts are not known", "  kube-master-1: not started yet: kube-scheduler.service\n    fix: `drover apply`"), "is inactive"},
 		{"a master that lost its disk", func() { f.Replace("kube-master-2") }, 2, append(rows,
 			"not well\n  kube-master-2 belongs to no cluster, but etcd has a member of that name\n",
 			"use `drover node replace kube-master-2`", "\nkube-master-2  master  Ready  0 of ", "\netcd          2 of 3 members"), "drover apply"},
@@ -82,4 +82,30 @@ func TestStatusShowsWhatItCanSee(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// What apply cannot mend is a problem for status, before its effects, and no difference for check.
+func TestStatusOfMachines(t *testing.T) {
+	t.Parallel()
+	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1, Host: func(name string, c *hosttest.Config) { c.NoForwarding = name == "kube-node-1" }})
+	master, node := f.Host("kube-master-1"), f.Host("kube-node-1")
+	out := said(t, f, 0, "status")
+	says(t, out, "not asked\n  kube-node-1: drover-haproxy.service, kubelet.service, kube-proxy.service: sshd forbids")
+	saysNot(t, out, "all is well")
+
+	containerd := func(exit int) {
+		node.Machine.HandleScript("# drover containerd", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: exit} })
+	}
+	containerd(124)
+	node.Swap.Store(1024)
+	says(t, said(t, f, 2, "status"), "not well\n  kube-node-1: 1.0 MiB of swap", "mend swap-on on kube-node-1 first")
+	said(t, f, 0, "check")
+	rewrite(t, f, "ssh {\n", "preflight {\n  waive \"swap-on\" {\n    reason = \"known\"\n  }\n}\nssh {\n")
+	says(t, said(t, f, 2, "status"), "not well\n  kube-node-1: containerd.service is active, but does not answer", "`sudo systemctl restart containerd.service`")
+
+	containerd(127)
+	master.Full.Store(true)
+	said(t, f, 0, "check")
+	f.StopEtcd(master.Name)
+	says(t, said(t, f, 2, "status"), "not well\n  kube-master-1: a disk is full", "whether containerd.service answers is not known")
 }

@@ -22,12 +22,17 @@ func (v View) Status(s status.Status, f Format) error {
 		return v.json(s)
 	}
 	var b strings.Builder
-	if len(s.Problems) == 0 {
-		fmt.Fprintf(&b, "cluster %s: all is well\n", s.Cluster)
-	} else {
-		fmt.Fprintf(&b, "cluster %s: %s\n", s.Cluster, listing.Count(len(s.Problems), "problem"))
+	verdict := "all is well"
+	if len(s.Problems) > 0 {
+		verdict = listing.Count(len(s.Problems), "problem")
+	} else if len(s.Unasked) > 0 {
+		verdict = "no problem was found, but not all units could be asked"
 	}
+	fmt.Fprintf(&b, "cluster %s: %s\n", s.Cluster, verdict)
 	problems(&b, fixesBelow(s.Problems))
+	if len(s.Unasked) > 0 {
+		fmt.Fprintf(&b, "\nnot asked\n  %s\n", strings.Join(s.Unasked, "\n  "))
+	}
 	if s.Standing != "new" { // "new" means that no cluster exists on the hosts yet
 		hosts(&b, s)
 		components(&b, s.Hosts)
@@ -87,6 +92,7 @@ func hostRow(s status.Status, i int) (row string, well bool) {
 	if h.Node.Cordoned {
 		node += ", cordoned"
 	}
+	node = strings.Join(append([]string{node}, h.Node.Pressures...), ", ")
 	if h.Unreachable != "" {
 		return fmt.Sprintf("%s\t%s\tUNREACHABLE\t-\t-", role, node), false
 	}
@@ -96,7 +102,7 @@ func hostRow(s status.Status, i int) (row string, well bool) {
 			continue
 		}
 		units++
-		if c.Up() {
+		if c.Works() {
 			up++
 		}
 	}
@@ -105,10 +111,8 @@ func hostRow(s status.Status, i int) (row string, well bool) {
 		active = fmt.Sprintf("%d of %d ACTIVE", up, units)
 	}
 	sessions, bgpHealthy := hostSessions(s.BGP, h.Name)
-	// Network is why the host's calico-node pod is not ready. UnreachedAPIs are the masters whose running API
-	// server the host cannot connect to.
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", role, node, active, soonest(h.Certificates), sessions),
-		h.Node.Ready && !h.Node.Held && h.Network == "" && len(h.UnreachedAPIs) == 0 && up == units && bgpHealthy && lasting(h.Certificates)
+		h.Node.Ready && !h.Node.Held && !h.Hindered() && up == units && bgpHealthy && lasting(h.Certificates)
 }
 
 // soonest describes the certificate that expires first, or its defect (Why). certs is sorted by expiry.
@@ -178,7 +182,7 @@ func components(b *strings.Builder, hosts []status.HostStatus) {
 			if c.Unit != "" {
 				units[c.Name] = true
 			}
-			if c.Up() {
+			if c.Works() {
 				up[k]++
 			}
 		}

@@ -31,11 +31,10 @@ func (a *assessor) findHealthFaults(now time.Time) {
 	if a.State.Etcd.Full && !a.inspect { // `drover status` reads the alarms of each member
 		faults = append(faults, quota.AlarmWithFix)
 	}
-	waiting := WaitingKubelets(a.State, now)
 	a.Outages = append(a.bigIPFaults(), a.State.API.Balancing.Faults(a.Cluster, now)...)
 	risks := append(exclusionFaults(a.Result), snapshotFaults(a.Result, now)...)
 	a.Risks = append(a.Risks, risks...)
-	faults = slices.Concat(faults, requestFaults(a.Result, waiting, now), logsFaults(a.State, waiting, now), a.Outages, risks)
+	faults = slices.Concat(faults, KubeletFaults(a.Result, now), a.Outages, risks)
 	a.Faults, a.Warnings = append(a.Faults, faults...), append(a.Warnings, faults...)
 }
 

@@ -51,6 +51,12 @@ func WaitingKubelets(s *observed.State, now time.Time) []kube.Waiting {
 	})
 }
 
+// KubeletFaults returns those of Result.Faults that this file finds. A unit that does not work can cause them.
+func KubeletFaults(r Result, now time.Time) []string {
+	waiting := WaitingKubelets(r.State, now)
+	return append(requestFaults(r, waiting, now), logsFaults(r.State, waiting, now)...)
+}
+
 // isOverdue reports whether a kubelet's request was refused, or has waited too long.
 func isOverdue(w kube.Waiting, now time.Time) bool {
 	return now.Sub(w.Since) > requestGrace || w.Verdict() == certsv1.CertificateDenied || w.Verdict() == certsv1.CertificateFailed

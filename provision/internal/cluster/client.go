@@ -211,6 +211,9 @@ func (ms Masters) named(name string) (Master, error) {
 	return Master{}, fmt.Errorf("master %s is not connected", name)
 }
 
+// Answering returns the master whose API server was ready last, or else the first. The client must have masters.
+func Answering(a *Client) Master { return a.root().affinity.preferred(a.Masters)[0] }
+
 // affinity remembers the master that answered last, so that it is tried first.
 type affinity struct {
 	mu   sync.Mutex

@@ -144,6 +144,12 @@ func (a *Client) NodeStates(ctx context.Context) ([]kube.NodeState, error) {
 	return nodes.States(), err
 }
 
+// Pressures returns the pressure conditions that hold, by node.
+func Pressures(ctx context.Context, a *Client) (map[string][]string, error) {
+	nodes, err := a.allNodes(ctx)
+	return nodes.Pressures(), err
+}
+
 func (a *Client) allNodes(ctx context.Context) (kube.Nodes, error) {
 	return Query(ctx, a, "nodes", func(ctx context.Context, api *kube.Client) (kube.Nodes, error) { return api.Nodes(ctx) })
 }

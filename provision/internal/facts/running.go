@@ -6,6 +6,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/foreign"
+	"github.com/droverctl/drover/provision/internal/health"
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
@@ -19,6 +20,10 @@ type Running struct {
 	Foreign foreign.Settings
 	// Proxy and Calico tell of the rules of kube-proxy and of Calico.
 	Proxy, Calico Rules
+	// Frozen lists the active units whose main process a signal has stopped.
+	Frozen []string
+	// Answers has, by unit, what those said that are not well. The probe does not ask them; `drover status` does.
+	Answers map[string]health.Answer
 	// Vitals has the facts that Scope.Vitals asks for. It is nil without that, or if VitalsErr is set.
 	Vitals    *survey.Facts
 	VitalsErr error
@@ -52,7 +57,7 @@ func (s Scope) running() string {
 	return "( set +e; root=\n" + script + ") </dev/null 2>/dev/null"
 }
 
-// programs prints the active units whose main process is not the current program in /opt/drover, and sets $proxy,
+// programs prints the active units whose main process is frozen, or not the current program in /opt/drover, and sets $proxy,
 // $etcd and $containerd to the PIDs of those units. It starts no process if all are. A file that was replaced under
 // its own name is not printed: the probe of the file tells whether it is intact.
 const programs = `gap='
@@ -65,6 +70,7 @@ case $w in Id=*) id=${w#Id=} ;; MainPID=*) pid=${w#MainPID=} ;; ActiveState=*) s
 done
 rest=${rest#*"$gap"}
 n=${id%.service}
+[ "$state" = active ] && read -r stat <"$root/proc/$pid/stat" && case $stat in *') T '*) echo "frozen $id" ;; esac
 [ "$state" = active ] && [ "$pid" != 0 ] && for f in "$root/opt/drover/$n/current/$n" "$root/opt/drover/$n/current/bin/$n"; do
 case $n in kube-proxy) proxy=$pid ;; etcd) etcd=$pid ;; containerd) containerd=$pid ;; esac
 [ -f "$f" ] && ! [ "$root/proc/$pid/exe" -ef "$f" ] && is=$(readlink "$root/proc/$pid/exe") && f=$(readlink -f "$f") || continue
@@ -127,6 +133,8 @@ func (s *parser) running(body string) {
 			r.Proxy = Rules(s.intern(rest))
 		case "calico":
 			r.Calico = Rules(s.intern(rest))
+		case "frozen":
+			r.Frozen = append(r.Frozen, s.intern(rest))
 		case "program":
 			if r.Programs == nil {
 				r.Programs = map[string]string{}

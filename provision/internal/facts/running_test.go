@@ -98,6 +98,7 @@ func TestWhatAHostRuns(t *testing.T) {
 	}{
 		"well":               {nil, well},
 		"another program":    {machine{"proc/8/exe": "->/bin/sh"}, "program kubelet.service /bin/sh; " + well},
+		"frozen":             {machine{"proc/8/stat": "8 (kubelet) T 1\n"}, "frozen kubelet.service; " + well},
 		"a process has gone": {machine{"proc/8/exe": ""}, well},
 		"a drop-in":          {machine{kubeadm: replacing}, "drop-in kubelet.service /" + kubeadm + "; " + well},
 		"a hidden drop-in":   {machine{kubeadm: replacing, "etc/systemd/system/kubelet.service.d/10-kubeadm.conf": "->/dev/null"}, well},

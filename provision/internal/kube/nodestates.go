@@ -69,6 +69,20 @@ func (n Nodes) States() []NodeState {
 	return out
 }
 
+// Pressures returns, by node, the conditions under which its kubelet evicts pods, such as "DiskPressure".
+func (n Nodes) Pressures() map[string][]string {
+	kinds := []corev1.NodeConditionType{corev1.NodeDiskPressure, corev1.NodeMemoryPressure, corev1.NodePIDPressure}
+	out := map[string][]string{}
+	for name, node := range n {
+		for _, c := range node.Status.Conditions {
+			if c.Status == corev1.ConditionTrue && slices.Contains(kinds, c.Type) {
+				out[name] = append(out[name], string(c.Type))
+			}
+		}
+	}
+	return out
+}
+
 // NodeStateOf summarizes a Node. drover also excludes a new node until a test pod on it has been reached
 // (unverifiedAnnotation). That exclusion counts as ExcludedToRemove only if the node is cordoned too.
 func NodeStateOf(n *corev1.Node) NodeState {

@@ -76,7 +76,7 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 		asked.Go(func() { c.API.Balancing = balancing.Find(ctx, snapshot, c.Cluster) })
 	}
 	if c.want.Health && len(access.Masters) > 0 {
-		asked.Go(func() { c.Etcd.Full = access.Masters[0].EtcdFull(ctx, access.Bundle, c.Now()) })
+		asked.Go(func() { c.Etcd.Full = cluster.Answering(access).EtcdFull(ctx, access.Bundle, c.Now()) })
 	}
 	var members []cluster.Machine
 	members, c.Etcd.Err = access.EtcdMembers(ctx)

@@ -44,7 +44,7 @@ type Request struct {
 	// is identified.
 	Inspect bool
 	// Health also reads what only `drover check` and `drover status` report: API.Kubelets, Etcd.Full,
-	// the snapshots of etcd in the probes of masters, and Service in those of BIG-IPs.
+	// the snapshots of etcd in the probes of masters, and Service in those of BIG-IPs. With Inspect, it asks the units too.
 	Health bool
 	// Widens reports whether, given this state, the caller will call Collect again with more hosts. The pods are then
 	// not listed in this call. It may be nil.
@@ -66,6 +66,7 @@ type collector struct {
 	probed    chan struct{} // closed once the first master has been probed
 	firstKeys *trust.Bundle // credentials from the first master; nil if it could not provide them
 	ahead     *prefetch     // reads API objects during the probes; nil if not started
+	unitFails chan struct{} // closed once a unit is known not to work; nil if the units are not asked
 }
 
 // Collect connects to the hosts, reads their state with one script each (the probe), and then queries the
@@ -88,9 +89,10 @@ func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 	recoveries.identify(ctx)
 	c.State.Access = c.access()
 	if c.Phase == identity.Existing {
-		record := c.askServices(ctx)
+		recordServices, recordUnits := c.askServices(ctx), askUnits(ctx, c)
 		c.askCluster(ctx)
-		record()
+		recordServices()
+		recordUnits()
 	}
 	recoveries.askForRecovery(ctx)
 	if ctx.Err() != nil { // the cancellation may have left the state incomplete

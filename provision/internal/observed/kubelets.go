@@ -53,6 +53,13 @@ func (c *collector) askKubelets(ctx context.Context, access *cluster.Client) (ou
 	}
 	trying, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	go func() {
+		select {
+		case <-c.unitFails: // the logs would fail because of that unit, and take long to
+			cancel()
+		case <-trying.Done():
+		}
+	}()
 	for _, m := range draw(c.Probes, c.Cluster.KubeMasters, manifests.APIServerUnit, 1) {
 		for _, h := range draw(c.Probes, c.Cluster.Hosts(), manifests.KubeletUnit, drawnNodes) {
 			out.Logs = append(out.Logs, Logs{Master: m.Name, Node: h})

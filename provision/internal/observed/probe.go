@@ -47,7 +47,7 @@ func (c *collector) probeAll(ctx context.Context) {
 	})
 	defer byHost() // waits for the goroutine, also if no host was reached
 	always := facts.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.Recover.scope(), facts.Scope{PodNetwork: c.Cluster.PodCIDR})
-	if always.Vitals = survey.StoragePart(); c.want.Inspect && c.want.Health {
+	if always.Vitals = survey.StoragePart(); c.want.forStatus() {
 		always.Vitals = survey.ChangingPart(preflight.Files(c.Cluster))
 	}
 	if !c.want.Health { // check and status take no lock

@@ -198,7 +198,7 @@ func readOnly(_ *inventory.Cluster, s subject) diag.Problems {
 	return diag.Problems{{
 		Measured: dirs, Wanted: "writable",
 		Summary: fmt.Sprintf("%s cannot be written to, not even by root", dirs),
-		Fix:     "look at how it is mounted (`findmnt -T DIR`), and in the kernel's log why: a broken disk is mounted read-only",
+		Fix:     "look at how it is mounted (`findmnt -T " + s.facts.ReadOnly[0] + "`), and in the kernel's log why: a broken disk is mounted read-only",
 	}}
 }
 

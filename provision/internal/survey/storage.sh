@@ -9,7 +9,7 @@ storage() {
     done
   done
   section readonly
-  for p in /etc /etc/systemd/system /opt /var/lib /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/log /run; do
+  for p in /etc /etc/systemd/system /opt /var/lib /var/log /run; do
     if [ -d "$p" ] && [ ! -w "$p" ]; then echo "$p"; fi
   done
 }
