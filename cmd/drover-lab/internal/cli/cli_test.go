@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,7 +52,7 @@ func TestWrongCallsAreUsageErrors(t *testing.T) {
 	root := newRoot(Streams{Out: io.Discard, Err: io.Discard})
 	visit(root, nil, func(path []string, c *cobra.Command) {
 		for _, wrong := range [][]string{{"--no-such-flag"}, {"a", "b", "c", "d", "e"}} {
-			takesMany := c.Name() == "ssh" || c.Name() == "router" || c.Name() == "logs" || c.Name() == "power" || c.Name() == "build" || c.Name() == "help"
+			takesMany := slices.Contains([]string{"ssh", "router", "logs", "power", "snapshot", "revert", "build", "help"}, c.Name())
 			if takesMany && wrong[0] != "--no-such-flag" || c.Name() == "help" || c.DisableFlagParsing {
 				continue
 			}
