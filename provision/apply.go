@@ -80,7 +80,11 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	r.ByHand = manualBigIPs(p.found, p.Plan, r.Outcomes) // commands that the operator must enter on BIG-IPs
 	// Report the unreachable hosts as work for the next run, unless the command skips them for good.
 	for _, h := range p.found.Scope.Hosts {
-		if p.Unreachable[h.Name] != nil && !p.found.Scope.SkipUnreachable {
+		switch why := p.found.State.LeftOut(h.Name); {
+		case p.Unreachable[h.Name] == nil || p.found.Scope.SkipUnreachable:
+		case why != nil:
+			r.LeftOut = append(r.LeftOut, why.Error())
+		default:
 			r.Unreachable = append(r.Unreachable, h.Name)
 		}
 	}

@@ -3,6 +3,7 @@ package provision
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/lock"
@@ -17,6 +18,8 @@ type CheckReport struct {
 	Plan plan.Plan
 	// Unreachable has the error of each unreachable host, by name.
 	Unreachable map[string]error
+	// LeftOut says why apply would leave out hosts that answer. It cannot mend them, so they are no difference.
+	LeftOut []string
 	// Unseen lists the parts of the cluster that could not be observed.
 	Unseen []string
 	// Faults lists what harms the cluster without being a difference in Plan, each with its fix.
@@ -46,6 +49,12 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 	if p != nil {
 		r.Plan, r.Unreachable, r.Unseen, r.Waiting = p.Plan, maps.Clone(p.Unreachable), p.Unseen, p.Waiting
 		r.Faults = p.found.Faults
+		for _, name := range slices.Sorted(maps.Keys(p.Unreachable)) {
+			if why := p.found.State.LeftOut(name); why != nil {
+				r.LeftOut = append(r.LeftOut, why.Error())
+				delete(r.Unreachable, name)
+			}
+		}
 	}
 	if ctx.Err() != nil { // the observation may be incomplete
 		return r, orCause(ctx, err)

@@ -129,6 +129,9 @@ func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snap
 		if err != nil {
 			return err
 		}
+		if err := identity.Displaced(s.Cluster, snap); err != nil {
+			return err
+		}
 		// This master alone shows that the cluster exists, so stop waiting for the others soon.
 		if v, err := identity.Of(s.Cluster, map[string]facts.Snapshot{h.Name(): snap}); err == nil && v.Phase == identity.Existing {
 			time.AfterFunc(othersLimit, enough)

@@ -102,7 +102,18 @@ func (c *Client) Contended(ctx context.Context, p *Plan) bool {
 // well as those in the inventory.
 func (p *Plan) lockMasters(c *Client) lock.Fleet {
 	recovery := p.found.State.Etcd.Recovery
-	f := c.lockMasters(recovery, p.Unreachable, p.found.State.Unreachable)
+	unusable := map[string]error{}
+	for _, m := range c.cluster.KubeMasters {
+		switch why := p.found.State.LeftOut(m.Name); {
+		case why == nil:
+			unusable[m.Name] = p.Unreachable[m.Name]
+		case p.found.State.IsOutsider(m.Name): // like a lost master, it does not count
+			recovery.LeftOut = append(slices.Clip(recovery.LeftOut), m.Name)
+		case why.Copy != nil: // a full master is tried: a claim is small, and the others decide if it fails
+			unusable[m.Name] = why
+		}
+	}
+	f := c.lockMasters(recovery, unusable, p.found.State.Unreachable)
 	f.Actual = slices.DeleteFunc(slices.Clone(p.found.State.Masters), recovery.LeavesOut)
 	// A master counts toward the lock's quorum until it is removed, so add those being removed that the inventory
 	// no longer lists (!Named) and that drover is connected to (Reached).

@@ -42,6 +42,9 @@ type Plan struct {
 // UnreachedMastersError means that no cluster is created because unreachable masters may already belong to one.
 type UnreachedMastersError = identity.UnreachedMastersError
 
+// LeftOutError means that a host answers, but is not changed: its disk is full, or it is a copy.
+type LeftOutError = observed.LeftOutError
+
 // ProbeInterruptedError means that the run was stopped before all hosts had answered.
 type ProbeInterruptedError = observed.InterruptedError
 
@@ -106,7 +109,7 @@ func (c *Client) observe(ctx context.Context, o operation.Operation, inspect boo
 	}
 	widens := func(s *observed.State) bool { return !scope.Covers(o.Scope(c.cluster, s)) }
 	state, err := c.source(c.cluster).Collect(ctx, observed.Request{
-		Scope: scope, Resets: resets, Keys: render.bundle, Inspect: inspect, Health: c.options.Health, Widens: widens,
+		Scope: scope, Installed: resets, Keys: render.bundle, Inspect: inspect, Health: c.options.Health, Widens: widens,
 		Wanted: func() resource.Set { return render.beforeProbes(ctx) },
 	})
 	if err != nil {

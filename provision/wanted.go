@@ -223,8 +223,8 @@ func (w *rendering) locked() artifact.Lock {
 	return lock
 }
 
-// resets returns what drover may have installed on the hosts to reset.
-func (w *rendering) resets() ([]reset.Host, error) {
+// resets returns what drover may have installed on a host, by its name. It is nil unless hosts are reset.
+func (w *rendering) resets() (func(name string) reset.Host, error) {
 	if len(w.Scope.Reset) == 0 {
 		return nil, nil
 	}
@@ -232,10 +232,9 @@ func (w *rendering) resets() ([]reset.Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	hosts := make([]reset.Host, len(w.Scope.Reset))
-	for i, name := range w.Scope.Reset {
-		hosts[i] = reset.Of(name, all, w.Cluster)
-		hosts[i].WithBackups = w.Scope.WithBackups
-	}
-	return hosts, nil
+	return func(name string) reset.Host {
+		h := reset.Of(name, all, w.Cluster)
+		h.WithBackups = w.Scope.WithBackups
+		return h
+	}, nil
 }

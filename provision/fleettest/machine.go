@@ -120,6 +120,7 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle("journalctl", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("install", install)
 	m.Handle("ip", h.routes)
+	m.Handle("drover-address", h.showAddress)
 	m.Handle(manifests.ControllerProgram, h.askThrough)
 	m.Handle("drover-pull", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("drover-join", h.join)
@@ -169,7 +170,7 @@ func (f *Fleet) tunnel(ctx context.Context, addr string) (net.Conn, error) {
 			return conn, err
 		}
 	}
-	if f.podUnreachable(to) {
+	if f.podUnreachable(to) || isVacated(&f.machines, to) {
 		return nil, errNoAnswer
 	}
 	near, far := net.Pipe()

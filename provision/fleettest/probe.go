@@ -44,6 +44,9 @@ func (h *Host) probed(s *hosttest.State, c hosttest.Call) host.Result {
 
 // machineID returns the content of /etc/machine-id. A replacement machine with the same name gets a new ID.
 func (h *Host) machineID() string {
+	if from := h.copyOf.Load(); from != nil {
+		return from.machineID()
+	}
 	if h.generation > 0 {
 		return digest(fmt.Sprint(h.Name, " ", h.generation))[:32]
 	}
@@ -111,6 +114,7 @@ func (h *Host) probeOutput(s *hosttest.State, script string) ([]byte, error) {
 			fmt.Fprintf(&out, "\n==> %s <==\n%s\n", file, v)
 		}
 	}
+	fmt.Fprintf(&out, "\n%s\n", nodeIP(s))
 	section("files")
 	for _, n := range inScope(s, sections["files"]) {
 		printFile(&out, n, s.Files[n])

@@ -49,6 +49,10 @@ type Trouble struct {
 	Swap atomic.Int64
 	// Full means that df shows no free space on its file systems.
 	Full atomic.Bool
+	// SecondAddress is a further address of the machine, as a string.
+	SecondAddress atomic.Value
+
+	copyOf atomic.Pointer[Host] // the machine whose machine-id it has; nil for its own
 }
 
 // disks returns the survey's section "disks". etcd has a disk of its own.

@@ -89,7 +89,9 @@ type Report struct {
 	ByHand []plan.ByHand
 	// Unreachable names hosts of the inventory. They were not changed, and their state is unknown.
 	Unreachable []string
-	Took        time.Duration
+	// LeftOut says of each host that answered and was not changed why that is, with the fix.
+	LeftOut []string
+	Took    time.Duration
 	// Stopped is why the run was stopped early, or nil if it ran to its end.
 	Stopped error
 }

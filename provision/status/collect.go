@@ -90,7 +90,7 @@ func (o *Observation) Status(ctx context.Context) Status {
 		unknown = append(unknown, notePressures(ctx, o.State.API.Snapshot, out.Hosts)...)
 	}
 	out.running, out.Unasked = slices.Concat(o.runningProblems(), unserved, o.markHeld(ctx, out.Hosts), unknown), unasked
-	out.Problems = out.findProblems().lines()
+	out.Problems = append(o.copyProblems(), out.findProblems()...).lines()
 	return out
 }
 
@@ -141,6 +141,9 @@ func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeSta
 	}
 	if why := o.Unreachable[h.Name]; why != nil {
 		out.Unreachable = strings.TrimPrefix(why.Error(), h.Name+": ")
+		if left := o.State.LeftOut(h.Name); left != nil {
+			out.Unreachable, out.copied = left.Why, true
+		}
 		return out
 	}
 	out.Components = o.components(h.Name)

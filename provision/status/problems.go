@@ -132,8 +132,10 @@ func (s Status) findProblems() (ps problems) {
 // hostProblems returns the problems of a host's components and certificates.
 func (s Status) hostProblems(h HostStatus) (ps problems) {
 	switch {
+	case h.copied: // see copyProblems
+		return nil
 	case h.Unreachable != "":
-		fix := fmt.Sprintf("check its power, network and sshd; if it is gone for good, `drover node replace %s`", h.Name)
+		fix := fmt.Sprintf("check its power, network and sshd; if it has another address, write that into its block; if it is gone for good, `drover node replace %s`", h.Name)
 		if h.Role == inventory.RoleMaster { // what helps depends on etcd's quorum
 			fix = "check its power, network and sshd; if it is gone for good, see `drover help recovery`"
 		}

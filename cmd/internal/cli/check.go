@@ -22,7 +22,8 @@ Exit code 0: the cluster matches the inventory. Nothing is printed, except one l
 "drover upgrade" is pending. 2: something differs or could not be observed; at most 20
 lines say what, the most important first. 69: a host is unreachable, or did not answer
 by the deadline (--deadline, default 1m). Any other code is an error, which the last
-lines explain. Every code but 0 calls for apply.
+lines explain. Every code but 0 calls for apply. So a host that apply leaves out, as it
+is full or a copy, gets a line and is no difference.
 
 check also reads which program each unit runs, whether the rules of kube-proxy and
 Calico are there, and which policies, routes, links and mounts are in the way of pods.

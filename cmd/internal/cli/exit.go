@@ -44,7 +44,7 @@ var exitCodes = []struct {
 	{exitWarnings, "warnings, with --fail-on=warn (validate, capacity, preflight)"},
 	{exitUsage, "wrong usage"},
 	{exitInventory, "the inventory is not valid, or conflicts with the existing cluster"},
-	{exitUnreachable, "a host is unreachable, or did not answer before the deadline"},
+	{exitUnreachable, "a host is unreachable or left out, or did not answer before the deadline"},
 	{exitBusy, "another drover holds the fleet's lock, or it was lost"},
 	{exitAuth, "a host rejects the login, or its host key is unknown or has changed"},
 	{exitHangup, "its terminal was closed (SIGHUP)"},
@@ -110,7 +110,7 @@ func exitCode(ctx context.Context, err error) int {
 		return exitInventory
 	case errors.As(err, &auth):
 		return exitAuth
-	case errors.As(err, &unreachable), errors.As(err, &unasked):
+	case errors.As(err, &unreachable), errors.As(err, &unasked), errors.As(err, new(*provision.LeftOutError)):
 		return exitUnreachable
 	case errors.Is(err, readiness.ErrCapacity):
 		return exitCapacity

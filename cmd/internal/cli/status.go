@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/spf13/cobra"
 
@@ -52,14 +53,16 @@ func inspect(ctx context.Context, a *app, health bool, show func(*status.Observa
 	defer client.Close()
 	o, err := client.Inspect(ctx)
 	progress.Close()
-	if errors.As(err, new(*provision.UnreachedMastersError)) { // no host answers
+	if errors.As(err, new(*provision.UnreachedMastersError)) && !errors.As(err, new(*provision.LeftOutError)) { // no host answers
 		return diag.WithFix(err, status.NoMasterFix)
 	}
 	if err != nil {
 		return err
 	}
 	healthy, err := show(o)
-	if err := cmp.Or(err, unreachableExitCode(o.Unreachable)); err != nil || healthy {
+	silent := maps.Clone(o.Unreachable)
+	maps.DeleteFunc(silent, func(name string, _ error) bool { return o.State.LeftOut(name) != nil })
+	if err := cmp.Or(err, unreachableExitCode(silent)); err != nil || healthy {
 		return err
 	}
 	return codeError{code: exitChanges} // exit code 2, which here means that there are problems

@@ -21,7 +21,7 @@ const (
 )
 
 // Check shows how a cluster differs from its inventory and what could not be checked, the most important
-// first. For a cluster that matches, it only mentions a pending upgrade.
+// first. For a cluster that matches, it only mentions a pending upgrade and hosts that are left out.
 func (v View) Check(r provision.CheckReport) error {
 	// Another drover run with the same inventory holds the lock, so differences may be its unfinished work.
 	if r.Run != nil && r.Same {
@@ -32,6 +32,9 @@ func (v View) Check(r provision.CheckReport) error {
 		lines = append(lines, "not known: "+why)
 	}
 	lines = append(lines, unreachableLines(r.Unreachable)...)
+	for _, why := range listing.First(r.LeftOut, maxCheckUnreachable) {
+		lines = append(lines, "left out: "+why)
+	}
 	lines = append(lines, r.Faults...)
 	lines = append(lines, differing(r.Plan, r.Outlooks())...)
 	// Waiting has the lines about pending upgrades, which are always shown.

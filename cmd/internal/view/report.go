@@ -19,7 +19,11 @@ func (v View) Report(r report.Report) error {
 	}
 	took := r.Took.Round(100 * time.Millisecond)
 	// Notes on unreachable hosts and on manually configured BIG-IPs (ByHand) follow the result.
-	end := leftOut(r.Unreachable) + byHandAtTheEnd(r.ByHand)
+	end := leftOut(r.Unreachable)
+	for _, why := range listing.First(r.LeftOut, maxFailures) {
+		end += "\nleft out: " + v.inline(why)
+	}
+	end += byHandAtTheEnd(r.ByHand)
 	failed := count[report.Failed] + count[report.Cut]
 	switch {
 	case r.Stopped != nil && len(r.Outcomes) == 0:

@@ -20,7 +20,7 @@ type Result struct {
 	Cluster *inventory.Cluster
 	Scope   observed.Scope  // the hosts that the command affects, and how
 	State   *observed.State // what was read from the hosts, the API and etcd
-	// Unreachable has the error of each host in scope that could not be probed.
+	// Unreachable has the error of each host in scope that could not be probed, or is left out (observed.LeftOutError).
 	Unreachable map[string]error
 
 	Kept          desired.Kept      // hosts and BGP passwords that stay although the inventory omits them
@@ -75,10 +75,14 @@ func Observation(r Request) (Result, error) {
 		return a.Result, nil
 	}
 	leaveOutLost(&a.Result)
+	if err := leaveOutUnusable(&a.Result); err != nil {
+		return Result{}, err
+	}
 	if err := a.check(r.Renderable); err != nil {
 		return Result{}, err
 	}
 	a.warnOfNotReset()
+	warnOfMoves(&a.Result)
 	a.warnOfExcluded()
 	a.warnOfPeerings()
 	warnOfRotations(&a.Result)

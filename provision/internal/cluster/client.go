@@ -22,6 +22,7 @@ var ErrNoCluster = errors.New("there is no cluster yet")
 type Master struct {
 	Name    string
 	Address netip.Addr
+	LeftOut bool // the run does not repair it, so its etcd is not waited for
 	// Dial opens a network connection from the master.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }

@@ -22,12 +22,15 @@ import (
 const etcdPort = 2379
 
 // EtcdHealthy returns nil if etcd is healthy on all masters to which drover has an SSH connection, except those
-// named in the parameter but. A member is only healthy as part of a quorum with a leader.
+// named in the parameter but or left out. A member is only healthy as part of a quorum with a leader.
 func (a *Client) EtcdHealthy(ctx context.Context, but ...string) error {
 	if !a.Exists() {
 		return ErrNoCluster
 	}
 	asked := slices.DeleteFunc(slices.Clone(a.Masters), func(m Master) bool { return slices.Contains(but, m.Name) })
+	if repaired := slices.DeleteFunc(slices.Clone(asked), func(m Master) bool { return m.LeftOut }); len(repaired) > 0 {
+		asked = repaired
+	}
 	if len(asked) == 0 {
 		return errors.New("cannot check etcd: no suitable master is connected")
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"path"
 	"slices"
 	"strconv"
@@ -65,7 +66,7 @@ func (s *parser) section(name, body string) error {
 }
 
 // values parses the output of `head -v -n 1` for several files: for each, a line `==> NAME <==` followed by the
-// file's first line.
+// file's first line. The output of askAddress follows.
 func (s *parser) values(body string) {
 	var of string
 	for line := range strings.Lines(body) {
@@ -79,6 +80,8 @@ func (s *parser) values(body string) {
 		}
 		key, sysctl := strings.CutPrefix(of, sysctls)
 		switch {
+		case strings.HasPrefix(line, addressFlag):
+			s.Address, _ = netip.ParseAddr(line[len(addressFlag):]) // an edited unit tells none
 		case of == machineID:
 			s.MachineID = strings.Clone(line)
 		case of == hostname:

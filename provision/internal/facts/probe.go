@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/survey"
 )
@@ -185,7 +186,7 @@ func (s Scope) script(before string) script {
 	for _, key := range s.Sysctls {
 		values = append(values, sysctls+strings.ReplaceAll(key, ".", "/"))
 	}
-	section("values", "head -v -n 1 -- "+strings.Join(quoted(values), " ")+" 2>/dev/null")
+	section("values", "head -v -n 1 -- "+strings.Join(quoted(values), " ")+" 2>/dev/null\n"+askAddress)
 	if len(s.Trees)+len(s.Paths) > 0 {
 		section("files", s.files())
 	}
@@ -221,6 +222,12 @@ const (
 	// The first lines of these files have the memory and the CPUs of the machine.
 	memory     = "/proc/meminfo"
 	processors = "/sys/devices/system/cpu/online"
+)
+
+// askAddress prints the flag with the host's address from the kubelet's unit, on a line of its own.
+const (
+	addressFlag = "--node-ip="
+	askAddress  = "echo; grep -so -e '" + addressFlag + "[0-9a-f.:]*' " + manifests.UnitDir + "/" + manifests.KubeletUnit
 )
 
 // silentSystemd is the script fragment that runs if `systemctl show` fails. It prints systemctl's error in a

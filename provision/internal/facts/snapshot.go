@@ -2,6 +2,7 @@ package facts
 
 import (
 	"io/fs"
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,8 @@ type Snapshot struct {
 	Host      string
 	Hostname  string
 	MachineID string // content of /etc/machine-id
+	// Address is the one that its kubelet was installed for. It is invalid without a kubelet.
+	Address netip.Addr
 	// Scope is what the probe read. It is nil for a BIG-IP, and for output that was parsed by Read.
 	Scope *Scope
 	// CPUs is the number of processors and Memory is in bytes. They are 0 if unknown.

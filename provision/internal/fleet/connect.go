@@ -42,7 +42,7 @@ func (f *Fleet) connect(ctx context.Context, h inventory.Host, watch func(ssh.Ph
 	if have != nil && have.host.Address == h.Address {
 		return have.Conn, nil
 	}
-	f.disconnect(h.Name)
+	f.Disconnect(h.Name)
 	t := f.target(h)
 	t.Watch = watch
 	c, err := ssh.Dial(ctx, t, f.opts.SSH)
@@ -152,14 +152,14 @@ func (f *Fleet) BeforeRetry(ctx context.Context, names ...string) {
 		claims := c != nil && c.claims
 		f.mu.Unlock()
 		if !claims {
-			f.disconnect(name)
+			f.Disconnect(name)
 		}
 	}
 	_ = wait.Sleep(ctx, retryDelay)
 }
 
-// disconnect ends the connection to a host, if there is one.
-func (f *Fleet) disconnect(name string) {
+// Disconnect ends the connection to a host, if there is one.
+func (f *Fleet) Disconnect(name string) {
 	f.mu.Lock()
 	c := f.conns[name]
 	delete(f.conns, name)

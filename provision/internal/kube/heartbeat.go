@@ -20,6 +20,8 @@ type Heartbeat struct {
 	// Last identifies the last heartbeat: while it does not change, none has arrived. It contains
 	// timestamps of other hosts' clocks, so only compare it for equality.
 	Last string
+	// Renewed is like Last, but of the Lease alone, which only the kubelet writes.
+	Renewed string
 }
 
 // Heartbeat returns the last heartbeat of a node's kubelet.
@@ -45,7 +47,8 @@ func (c *Client) Heartbeat(ctx context.Context, name string) (Heartbeat, error) 
 	case err != nil:
 		return Heartbeat{}, fmt.Errorf("get the lease of node %s: %w", name, err)
 	case lease.Spec.RenewTime != nil:
-		h.Last += " lease " + lease.Spec.RenewTime.UTC().String()
+		h.Renewed = lease.Spec.RenewTime.UTC().String()
+		h.Last += " lease " + h.Renewed
 	}
 	return h, nil
 }

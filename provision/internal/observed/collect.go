@@ -38,8 +38,8 @@ type Request struct {
 	// Keys holds the CAs and keys for a new cluster. If a cluster exists, Collect overwrites it with that
 	// cluster's.
 	Keys *trust.Bundle
-	// Resets lists, for each host to reset, the units and files that drover may have installed there.
-	Resets []reset.Host
+	// Installed returns the units and files that drover may have installed on a host. Only a reset needs it.
+	Installed func(name string) reset.Host
 	// Inspect tolerates hosts whose membership file names another cluster or host: they are left out when the cluster
 	// is identified.
 	Inspect bool
@@ -73,20 +73,39 @@ type collector struct {
 // API and etcd. Failures are recorded in the State; the only error returned is an *InterruptedError.
 func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 	c := &collector{Source: s, want: want, wanted: make(chan struct{}), probed: make(chan struct{}), State: &State{
-		Probes: map[string]facts.Snapshot{}, Unreachable: map[string]error{}, Machines: map[string]Lookup{}, Made: map[string]Made{},
-		API:  API{NodesErr: errNotAsked, LoadErr: errNotAsked, WorkloadsErr: errNotAsked, Serving: errNotAsked},
-		Etcd: Etcd{Disputed: errNotAsked}, Runs: Runs{Err: errNotAsked},
+		Probes: map[string]facts.Snapshot{}, Unreachable: map[string]error{},
 	}}
 	c.probeAll(ctx)
 	defer func() { c.ahead.end() }()
-	c.lookForTraces(ctx)
 	if ctx.Err() != nil { // do not report canceled probes as unreachable hosts
 		return nil, c.interrupted(ctx)
 	}
+	copies := copyFinder{c}
+	copies.underOtherNames(ctx)
+	s.afterProbes(ctx, c)
+	if copies.underSameNames(ctx) { // they have counted as members so far
+		c.State.Access.Close()
+		s.afterProbes(ctx, c)
+	}
+	if ctx.Err() != nil { // the cancellation may have left the state incomplete
+		return nil, c.interrupted(ctx)
+	}
+	return c.State, nil
+}
+
+// afterProbes collects all of the state but the probes: it identifies the cluster from them, and asks it.
+func (s Source) afterProbes(ctx context.Context, c *collector) {
+	c.Cluster, c.State = s.Cluster, &State{
+		Probes: c.Probes, Unreachable: c.Unreachable, Machines: map[string]Lookup{}, Made: map[string]Made{},
+		API:  API{NodesErr: errNotAsked, LoadErr: errNotAsked, WorkloadsErr: errNotAsked, Serving: errNotAsked},
+		Etcd: Etcd{Disputed: errNotAsked}, Runs: Runs{Err: errNotAsked},
+	}
+	c.lookForTraces(ctx)
 	recoveries := recoveryFinder{c, s.Cluster}
 	recoveries.leaveOut()
 	c.Masters = c.recordedMasters()
 	recoveries.identify(ctx)
+	leaveOutFull(c)
 	c.State.Access = c.access()
 	if c.Phase == identity.Existing {
 		recordServices, recordUnits := c.askServices(ctx), askUnits(ctx, c)
@@ -95,10 +114,6 @@ func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
 		recordUnits()
 	}
 	recoveries.askForRecovery(ctx)
-	if ctx.Err() != nil { // the cancellation may have left the state incomplete
-		return nil, c.interrupted(ctx)
-	}
-	return c.State, nil
 }
 
 // own returns the probe results from which the cluster is identified: all of them or, with Request.Inspect, all but
@@ -125,18 +140,22 @@ func (s Source) Access(keys *trust.Bundle, masters []inventory.Host) *cluster.Cl
 	return a
 }
 
-// access returns a client that uses all masters. Those being removed come last, because they stop answering
-// during the run.
+// access returns a client that uses all masters but copies. Those that are being removed or are full come last,
+// because they may stop answering during the run.
 func (c *collector) access() *cluster.Client {
 	leaves := func(h inventory.Host) int {
-		if slices.Contains(c.want.Leaving, h.Name) {
+		if c.want.Leaves(h.Name) || c.LeftOut(h.Name) != nil {
 			return 1
 		}
 		return 0
 	}
-	masters := slices.Clone(c.Cluster.KubeMasters)
+	masters := slices.DeleteFunc(slices.Clone(c.Cluster.KubeMasters), func(h inventory.Host) bool { return c.Copy(h.Name) != nil })
 	slices.SortStableFunc(masters, func(a, b inventory.Host) int { return cmp.Compare(leaves(a), leaves(b)) })
-	return c.Source.Access(c.want.Keys, masters)
+	a := c.Source.Access(c.want.Keys, masters)
+	for i, m := range a.Masters {
+		a.Masters[i].LeftOut = c.LeftOut(m.Name) != nil
+	}
+	return a
 }
 
 // readKeys replaces the request's keys with those of the existing cluster, if there is one.

@@ -178,14 +178,17 @@ func (s *State) another(c *inventory.Cluster, h inventory.Host, node kube.NodeSt
 }
 
 // Another returns an error if h, a host to remove, is not the cluster member of the same name: it
-// has no membership file and a different machine-id. Such a machine is not reset, and its state does not
-// describe the member.
+// has no membership file, and either another machine-id or the member runs elsewhere. Such a machine is not reset,
+// and its state does not describe the member.
 func (s *State) Another(h inventory.Host) error {
 	m := s.Machines[h.Name]
 	if !m.IsMember() {
 		return nil
 	}
-	if match, _ := (identity.Expected{MachineID: m.Node.Machine}).Compare(s.Probes[m.Name]); match != identity.OtherMachine {
+	snap := s.Probes[m.Name]
+	match, _ := identity.Expected{MachineID: m.Node.Machine}.Compare(snap)
+	wipedCopy := match == identity.Same && m.Node.KubeletAlive && m.IsElsewhere(h.Address)
+	if match != identity.OtherMachine && !wipedCopy {
 		return nil
 	}
 	return fmt.Errorf("the machine at %s belongs to no cluster, and is another than %s, which the cluster knows at %s",

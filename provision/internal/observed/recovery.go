@@ -69,7 +69,7 @@ func RecoveryOf(c *inventory.Cluster, probes map[string]facts.Snapshot) Recovery
 }
 
 // ReadRecovery is RecoveryOf for a command that probes nothing else: it reads the masters that are connected. unusable has
-// an error for each of them that could not be read, or has returned with the data of the former etcd.
+// an error for each of them that could not be read, may be a copy, or has returned with the data of the former etcd.
 func (s Source) ReadRecovery(ctx context.Context) (_ Recovery, unusable map[string]error) {
 	names := slices.DeleteFunc(inventory.Names(s.Cluster.KubeMasters), func(name string) bool { return !s.Fleet.Connected(name) })
 	snaps, probes, unusable := make([]facts.Snapshot, len(names)), map[string]facts.Snapshot{}, map[string]error{}
@@ -80,6 +80,8 @@ func (s Source) ReadRecovery(ctx context.Context) (_ Recovery, unusable map[stri
 	for i, name := range names {
 		if errs[i] != nil {
 			unusable[name] = errs[i]
+		} else if err := identity.Displaced(s.Cluster, snaps[i]); err != nil {
+			unusable[name] = err
 		} else {
 			probes[name] = snaps[i]
 		}

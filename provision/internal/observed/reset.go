@@ -21,10 +21,15 @@ type Made struct {
 
 // lookForTraces finds what drover has installed on the reachable hosts that are to be reset.
 func (c *collector) lookForTraces(ctx context.Context) {
-	hosts := slices.DeleteFunc(slices.Clone(c.want.Resets), func(h reset.Host) bool { return c.Unreachable[h.Name] != nil })
-	names, made := make([]string, len(hosts)), make([]Made, len(hosts))
-	for i, h := range hosts {
-		names[i], made[i].Host = h.Name, h
+	names := slices.DeleteFunc(slices.Clone(c.want.Reset), func(name string) bool { return c.Unreachable[name] != nil && c.Copy(name) == nil })
+	made := make([]Made, len(names))
+	for i, name := range names {
+		like := name
+		if c.Copy(name) != nil && len(c.Cluster.KubeMasters) > 0 { // it may have a master's keys, whatever its block says
+			like = c.Cluster.KubeMasters[0].Name
+		}
+		made[i].Host = c.want.Installed(like)
+		made[i].Name = name
 	}
 	c.Fleet.Each(names, func(i int, name string) error {
 		m := &made[i]
@@ -58,7 +63,9 @@ func (c *collector) askWorkloads(ctx context.Context, access *cluster.Client, al
 	}
 	var on []string
 	for name := range c.Made {
-		on = append(on, name)
+		if c.Copy(name) == nil { // the pods of that Node run on the original
+			on = append(on, name)
+		}
 	}
 	if all {
 		on = nil

@@ -30,7 +30,8 @@ type State struct {
 	KeysRead error
 
 	// Probes holds the state read from each host and BIG-IP, including machines being removed that the
-	// inventory does not list. Unreachable holds the errors of those that could not be read.
+	// inventory does not list. Unreachable holds the errors of those that could not be read, and a *LeftOutError
+	// for each that must not be changed.
 	Probes      map[string]facts.Snapshot
 	Unreachable map[string]error
 

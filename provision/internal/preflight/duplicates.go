@@ -57,6 +57,11 @@ func incomparable(Identity) string { return "" }
 
 const duplicateFix = "check that both addresses in the inventory are right; if they are, one machine was copied from the other: "
 
+// NewMachineID is the fix for a machine with another's machine-id. systemd-machine-id-setup may take the same one again
+// from D-Bus or the hypervisor, and the journal is kept under the ID.
+const NewMachineID = "give it a machine-id of its own, there: " +
+	"`sudo sh -c 'systemd-id128 new >/etc/machine-id && rm -f /var/lib/dbus/machine-id && systemctl restart systemd-journald'`"
+
 func machineIDTwice(r checkInput) diag.Problems {
 	return r.duplicates(
 		func(s subject) string { return s.facts.MachineID },
@@ -65,7 +70,7 @@ func machineIDTwice(r checkInput) diag.Problems {
 			return diag.Problem{
 				Measured: id, Wanted: "a machine-id of its own",
 				Summary: fmt.Sprintf("its machine-id %s is also that of %s: they are copies of one machine, or one machine with two addresses", id, first),
-				Fix:     duplicateFix + "remove /etc/machine-id and /var/lib/dbus/machine-id there, run systemd-machine-id-setup, and reboot",
+				Fix:     duplicateFix + NewMachineID,
 			}
 		})
 }

@@ -94,9 +94,9 @@ func (r *resetting) remainingEtcd() (string, error) {
 	for i := range r.masters {
 		if n := &r.masters[i]; slices.Contains(names, n.Name) {
 			// A member that never started has no name. It must be removed too, because it blocks new
-			// members.
-			if n.Etcd = n.EtcdMember(state.Etcd.Members); n.Etcd != nil {
-				leaves[n.Etcd.ID] = true
+			// members. One at another address stays: see leavesNode.
+			if m := n.EtcdMember(state.Etcd.Members); m != nil && m.Address() == n.Address {
+				n.Etcd, leaves[m.ID] = m, true
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/preflight"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/reset"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -50,6 +51,9 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	}
 	emptied := r.removeServices()
 	var done []plan.ID
+	for _, n := range r.copies {
+		r.reset(n, "", nil)
+	}
 	for _, n := range r.nodes {
 		done = append(done, r.reset(n, "", emptied))
 	}
@@ -73,9 +77,11 @@ type resetting struct {
 	p              *operation.Proposal
 	all            bool // the whole cluster is reset
 	nodes, masters []removal.Node
+	copies         []removal.Node // they are wiped, and nothing of the cluster goes with them
 }
 
-// find collects the reachable hosts to reset. It returns an error if one belongs to another cluster.
+// find collects the reachable hosts to reset. It returns an error if one belongs to another cluster, or may be a
+// member under another name.
 func (r *resetting) find() error {
 	r.p.Unreachable = map[string]error{}
 	r.p.Wanted.Known = map[plan.ID]plan.State{}
@@ -84,7 +90,11 @@ func (r *resetting) find() error {
 		if len(r.Hosts) > 0 && !slices.Contains(r.Hosts, h.Name) {
 			continue
 		}
-		if why := r.in.Unreachable[h.Name]; why != nil {
+		copied := r.in.Observed.Copy(h.Name)
+		switch why := r.in.Unreachable[h.Name]; {
+		case copied != nil && (!copied.Sure || r.all && copied.Of == h.Name): // the original would stay without its cluster
+			return fmt.Errorf("not reset: %w", why)
+		case copied == nil && why != nil:
 			r.p.Unreachable[h.Name] = why
 			continue
 		}
@@ -100,9 +110,12 @@ func (r *resetting) find() error {
 		}
 		m := cluster.Machine{Name: h.Name, Address: h.Address, Master: h.Role == inventory.RoleMaster}
 		n := removal.Node{Machine: m, Reached: true, Listed: true, Made: made.Host}
-		if n.Master {
+		switch {
+		case copied != nil:
+			r.copies, r.p.Notes = append(r.copies, n), append(r.p.Notes, noteOfCopy(h, copied))
+		case n.Master:
 			r.masters = append(r.masters, n)
-		} else {
+		default:
 			r.nodes = append(r.nodes, n)
 		}
 	}
@@ -110,6 +123,18 @@ func (r *resetting) find() error {
 		r.warnOfUnlisted()
 	}
 	return nil
+}
+
+// noteOfCopy says what the reset of a copy does, and what it leaves to do.
+func noteOfCopy(h inventory.Host, c *observed.Copy) string {
+	note := fmt.Sprintf("the machine at %s is a copy of %s: its reset changes nothing of the original at %s", h.Address, c.Of, c.At)
+	switch {
+	case c.Of == h.Name:
+		note += fmt.Sprintf(". Afterwards set the address of %s back to %s", h.Name, c.At)
+	case c.SameID:
+		note += ". Before it joins, " + preflight.NewMachineID
+	}
+	return note
 }
 
 // isBare reports whether nothing of drover's is on a host.
@@ -150,7 +175,7 @@ func (r *resetting) reset(n removal.Node, etcd string, needs []plan.ID) plan.ID 
 	host.Content = strings.Join(made.Kept, "\n")
 	r.p.Wanted.Known[host.ID] = stateOf(made.Traces) // already observed, so it need not be read again
 	last := add(host)
-	if r.leavesNode(n.Name) {
+	if r.leavesNode(n) {
 		last = add(removal.NodeDeleted(n, last))
 	}
 	return last
@@ -167,10 +192,11 @@ func stateOf(traces []reset.Trace) plan.State {
 }
 
 // leavesNode reports whether the host's Node must be deleted from a cluster that remains. That includes an
-// already empty machine, if an earlier run was killed before it deleted the Node.
-func (r *resetting) leavesNode(name string) bool {
-	state := r.in.Observed
-	if r.all || state.Phase != identity.Existing || state.API.Err != nil {
+// already empty machine, if an earlier run was killed before it deleted the Node. A Node at another address stays:
+// the machine may be a copy whose original is off, or one that is wiped already.
+func (r *resetting) leavesNode(n removal.Node) bool {
+	state, name := r.in.Observed, n.Name
+	if r.all || state.Phase != identity.Existing || state.API.Err != nil || state.Copy(name) != nil || state.Node(name).IsElsewhere(n.Address) {
 		return false
 	}
 	// Compare the host's machine ID with the Node's, so that an empty host does not delete the Node of another

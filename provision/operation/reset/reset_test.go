@@ -253,3 +253,18 @@ func TestUnlistedNodes(t *testing.T) {
 		}
 	}
 }
+
+// The pods on a copy whose units run are duplicates, and the Node and etcd member of its name are the original's.
+func TestRunningCopyIsOnlyWiped(t *testing.T) {
+	in := observation()
+	in.Unreachable["m2"] = &observed.LeftOutError{Host: "m2", Copy: &observed.Copy{Of: "m2", Sure: true}}
+	in.Observed.Unreachable, in.Observed.API.WorkloadsErr = in.Unreachable, errors.New("not asked")
+	in.Observed.Made["m2"] = observed.Made{Traces: []reset.Trace{{Kind: "container", Name: "1"}}}
+	p, err := Operation{Hosts: []string{"m2"}}.Plan(in)
+	if got := changes(t, p); err != nil || len(p.Problems) > 0 || !slices.Equal(got, []string{"m2/reset:drover"}) {
+		t.Errorf("%v, %v, %v", got, p.Problems, err)
+	}
+	if _, err := (Operation{}).Plan(in); err == nil {
+		t.Error("the cluster is reset without the original")
+	}
+}
