@@ -95,7 +95,7 @@ func (h *Host) Leaks(secrets ...string) []string {
 	var found []string
 	for _, secret := range secrets {
 		for _, op := range h.ops {
-			if strings.Contains(strings.Join(op.Argv, " "), secret) || strings.Contains(op.Line, secret) {
+			if strings.Contains(strings.Join(op.Argv, " "), secret) || strings.Contains(unescape(op.Line), secret) {
 				found = append(found, fmt.Sprintf("operation %d has a secret in its argv", op.N))
 			}
 		}

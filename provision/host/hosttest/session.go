@@ -118,6 +118,9 @@ func (x *session) shell(line string) (host.Result, error) {
 		tb.Errorf("hosttest: unknown wrapper %q", label)
 		return fail(127, "hosttest: unknown wrapper"), nil
 	}
+	for i := 4; i < len(argv); i++ {
+		argv[i] = unescape(argv[i])
+	}
 	return x.command(line, marker, argv[4:])
 }
 

@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -167,7 +168,7 @@ func (c *Conn) outcome(p *process, t task, op string, err error) (host.Result, e
 	if p.out.started { // the wrapper script printed its marker, so the command itself ran
 		return res, nil
 	}
-	return host.Result{}, c.startError(c.redact(t.Cmd, strings.TrimSpace(p.err.withoutPrompts()+"\n"+p.out.text.String())), res.Exit)
+	return host.Result{}, c.startError(c.redact(t.Cmd, strings.TrimSpace(p.err.withoutPrompts()+"\n"+p.out.text.String())), res.Exit, p.err.prompts)
 }
 
 // sudoErrors maps errors of sudo and sudo-rs that are not about the password to their fixes.
@@ -175,25 +176,33 @@ var sudoErrors = []struct{ says, fix string }{
 	{"must have a tty", "write `Defaults:%s !requiretty` in sudoers on the host"},
 	{"not in the sudoers file", "allow %s to run all commands as root in sudoers on the host"},
 	{"may not run sudo", "allow %s to run all commands as root in sudoers on the host"},
-	{"not allowed to", "allow %s to run all commands as root, /bin/sh above all, in sudoers on the host"},
+	{"is not allowed to run sudo", "allow %s to run all commands as root in sudoers on the host"},
+	{"is not allowed to execute", "allow %s to run all commands as root, /bin/sh above all, in sudoers on the host"},
 	{"I'm afraid I can't do that", "allow %s to run all commands as root in sudoers on the host"},
 }
 
-// startError returns the error for a command that the login shell or sudo did not start.
-func (c *Conn) startError(output string, exit int) error {
-	if c.hop.Become != BecomeSudo {
-		return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("the shell of %s runs no commands (exit code %d): %s", c.hop.User, exit, output),
-			Fix: fmt.Sprintf("give %s a POSIX shell on the host", c.hop.User)}
+// startError returns the error for a command that did not start. output is what the host printed instead, and prompts
+// how often sudo asked for the password. It names sudo only if one of them shows that sudo refused.
+func (c *Conn) startError(output string, exit, prompts int) error {
+	fail := func(what, fix string) error {
+		return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("%s (exit code %d): %s", what, exit, cmp.Or(output, "no output")), Fix: fix}
 	}
-	for _, r := range sudoErrors {
-		if strings.Contains(output, r.says) {
-			return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("sudo refuses %s (exit code %d): %s", c.hop.User, exit, output), Fix: fmt.Sprintf(r.fix, c.hop.User)}
+	says := func(text string) bool { return strings.Contains(output, text) }
+	user, test := c.hop.User, "`"+c.hop.testCommand()+"` must work from here"
+	if c.hop.Become == BecomeSudo {
+		for _, r := range sudoErrors {
+			if says(r.says) {
+				return fail("sudo refuses "+user, fmt.Sprintf(r.fix, user))
+			}
 		}
+		switch { // of two texts, the second is that of sudo-rs
+		case prompts > 1 || says("incorrect password") || says("incorrect authentication"):
+			return fail("sudo refuses "+user, "`sudo -v` as "+user+" on the host must take the password that drover was given")
+		case c.password == "" && (says("a password is required") || says("interactive authentication is required")):
+			return fail("sudo refuses "+user+" without a password", "give drover the sudo password, or allow "+user+" NOPASSWD: ALL in sudoers")
+		}
+		test += ", and `sudo sh -c true` there"
 	}
-	if c.password != "" {
-		return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("sudo refuses %s (exit code %d): %s", c.hop.User, exit, output),
-			Fix: fmt.Sprintf("`sudo -v` as %s on the host must take the password that drover was given", c.hop.User)}
-	}
-	return &host.AuthError{Host: c.hop.Name, Err: fmt.Errorf("sudo refuses %s without a password (exit code %d): %s", c.hop.User, exit, output),
-		Fix: fmt.Sprintf("give drover the sudo password, or allow %s NOPASSWD: ALL in sudoers", c.hop.User)}
+	return fail("user "+user+" logged in, but the command did not start",
+		"drover does not know this error. "+test+", with bash, dash, zsh, fish or tcsh as the login shell")
 }

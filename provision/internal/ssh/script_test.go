@@ -35,9 +35,9 @@ func shell(t *testing.T, line, stdin string, env ...string) (stdout, stderr stri
 func asRoot() *Conn { return &Conn{hop: &hop{}} }
 
 func TestStart(t *testing.T) {
-	v := asRoot().invoke([]string{"printf", "%s|", "a b", "it's", "$HOME", ""})
+	v := asRoot().invoke([]string{"printf", "%s|", "a b", "it's", "$HOME", "", "!\\n\n"})
 	stdout, stderr, exit := shell(t, v.line, "")
-	if stdout != v.marker+"\na b|it's|$HOME||" || stderr != v.marker+"\n" || exit != 0 {
+	if stdout != v.marker+"\na b|it's|$HOME||!\\n\n|" || stderr != v.marker+"\n" || exit != 0 {
 		t.Errorf("%q %q %d", stdout, stderr, exit)
 	}
 	if v2 := asRoot().invoke(nil); v2.marker == v.marker {
@@ -50,6 +50,28 @@ func TestStart(t *testing.T) {
 	v = asRoot().invoke([]string{"no-such-command"})
 	if stdout, stderr, exit := shell(t, v.line, ""); stdout != v.marker+"\n" || exit != 127 || !strings.Contains(stderr, "no-such-command") {
 		t.Errorf("%q %q %d", stdout, stderr, exit)
+	}
+}
+
+func TestOnlyItsOwnErrorsAreBlamedOnSudo(t *testing.T) {
+	for _, c := range []struct {
+		output, password string
+		prompts          int
+		blamed           bool
+	}{
+		{"Unmatched '.", "", 0, false},
+		{"This account is currently not available.", "pw", 0, false},
+		{"Guests are not allowed to log in\nbash: fork: Cannot allocate memory", "", 0, false},
+		{"sh: Input/output error", "pw", 1, false},
+		{"", "", 0, false},
+		{"sudo-rs: interactive authentication is required", "", 0, true},
+		{"in another language", "pw", 2, true},
+	} {
+		conn := &Conn{hop: &hop{Target: Target{Become: BecomeSudo}}, password: c.password}
+		text := conn.startError(c.output, 1, c.prompts).Error()
+		if strings.Contains(text, "sudo refuses") != c.blamed || strings.Contains(text, "password") != c.blamed || !strings.Contains(text, c.output) {
+			t.Error(text)
+		}
 	}
 }
 

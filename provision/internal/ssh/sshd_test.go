@@ -105,17 +105,21 @@ func (r *realHost) target(user, knownHosts string) ssh.Target {
 	return target
 }
 
-func TestRealSSHD(t *testing.T) {
-	r := startRealHost(t)
-	known := filepath.Join(t.TempDir(), "known_hosts")
-
-	// Unknown; then exactly what the error says makes it known.
+// trust finds the host unknown, and makes it known by exactly what the error says.
+func (r *realHost) trust(t *testing.T, known string) {
+	t.Helper()
 	_, err := ssh.Dial(context.Background(), r.target("root", known), bare(t))
 	e := wantAuthError(t, err, "not known", "SHA256:")
 	add := e.Fix[strings.Index(e.Fix, "echo "):]
 	if text, err := exec.Command("sh", "-c", add).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v: %s", add, err, text)
 	}
+}
+
+func TestRealSSHD(t *testing.T) {
+	r := startRealHost(t)
+	known := filepath.Join(t.TempDir(), "known_hosts")
+	r.trust(t, known)
 
 	for _, c := range []struct {
 		name, user, password string
