@@ -30,12 +30,10 @@ type kubeletCertificate struct {
 	approved   bool   // drover's controller has to approve the request
 }
 
-const kubeletServerPath = manifests.KubeletPKIDir + "/kubelet-server-current.pem"
-
 func kubelets() []kubeletCertificate {
 	return []kubeletCertificate{
-		{"kubelet-client", manifests.KubeletPKIDir + "/kubelet-client-current.pem", "rotateCertificates", "rotate-certificates", false},
-		{"kubelet-server", kubeletServerPath, "serverTLSBootstrap", "rotate-server-certificates", true},
+		{"kubelet-client", pki.KubeletClientPath, "rotateCertificates", "rotate-certificates", false},
+		{"kubelet-server", pki.KubeletServerPath, "serverTLSBootstrap", "rotate-server-certificates", true},
 	}
 }
 

@@ -30,14 +30,17 @@ func must[T any](v T, err error) T {
 }
 
 // install writes the certificates of a host below a directory, which it returns. All its units are active.
-func install(t *testing.T, h inventory.Host) string {
-	root, cas := t.TempDir(), map[pki.CAName]pki.Authority{}
+// It adds the CAs that cas lacks.
+func install(t *testing.T, h inventory.Host, cas map[pki.CAName]pki.Authority) string {
+	root := t.TempDir()
 	put := func(path string, content []byte) {
 		must(0, os.MkdirAll(filepath.Dir(root+path), 0o700))
 		must(0, os.WriteFile(root+path, content, 0o700))
 	}
 	for _, ca := range authorities(h) {
-		cas[ca.Name] = must(pki.NewCA(ca.CommonName, made, pki.CAValidity))
+		if cas[ca.Name].Cert == nil {
+			cas[ca.Name] = must(pki.NewCA(ca.CommonName, made, pki.CAValidity))
+		}
 		put(ca.Cert.Path, cas[ca.Name].CertPEM())
 		put(ca.Key.Path, must(cas[ca.Name].Key.PEM()))
 	}
@@ -58,9 +61,9 @@ func install(t *testing.T, h inventory.Host) string {
 
 func TestNoKeyLeavesAHost(t *testing.T) {
 	h := inventory.Host{Name: "m1", Role: inventory.RoleMaster}
-	root := install(t, h)
-	text := string(must(os.ReadFile(root + kubeletServerPath)))
-	must(0, os.WriteFile(root+kubeletServerPath, []byte(strings.Replace(text, "-----END CERTIFICATE-----\n", "", 1)), 0o600))
+	root := install(t, h, map[pki.CAName]pki.Authority{})
+	text := string(must(os.ReadFile(root + pki.KubeletServerPath)))
+	must(0, os.WriteFile(root+pki.KubeletServerPath, []byte(strings.Replace(text, "-----END CERTIFICATE-----\n", "", 1)), 0o600))
 	out := string(must(hosttest.Local{}.Probe(t.Context(), host.Cmd{Argv: []string{"sh", "-c", script(h, root)}})).Stdout)
 	if !strings.Contains(out, marker+"end") || strings.Contains(out, "END EC PRIVATE KEY") || strings.Contains(out, "\nMHcCAQEE") {
 		t.Error(out)
@@ -85,7 +88,7 @@ func TestWhatRenewsACertificate(t *testing.T) {
 		},
 		"a foreign one": {
 			change: func(_ *inventory.Cluster, m, n found) {
-				m.files[pki.Dir+"/scheduler.crt"] = n.files[kubeletServerPath]
+				m.files[pki.Dir+"/scheduler.crt"] = n.files[pki.KubeletServerPath]
 			},
 			want: "m1/scheduler apply", problem: "m1: drover did not make scheduler",
 		},
@@ -100,15 +103,19 @@ func TestWhatRenewsACertificate(t *testing.T) {
 			age: 360 * day, change: func(c *inventory.Cluster, _, _ found) { c.CertificateLifetime = 90 * 24 * 60 * 60 },
 			problem: "m1: scheduler ends within 7 days",
 		},
-		"expired": {age: 366 * day, want: "m1/apiserver controller n1/kubelet-client nothing", problem: "kubelet-client has expired"},
+		"expired": {age: 366 * day, want: "m1/apiserver controller n1/kubelet-client apply", problem: "kubelet-client has expired: `drover apply` renews it"},
+		"another CA": {
+			change: func(_ *inventory.Cluster, m, _ found) { m.files[pki.Dir+"/ca.crt"] = m.files[pki.Dir+"/etcd/ca.crt"] },
+			want:   "n1/kubelet-client apply", problem: "n1: kubelet-client is of a CA that the cluster does not trust",
+		},
 	} {
 		cluster := &inventory.Cluster{
 			KubeMasters: []inventory.Host{{Name: "m1", Role: inventory.RoleMaster}},
 			KubeNodes:   []inventory.Host{{Name: "n1", Role: inventory.RoleNode}, {Name: "n2", Role: inventory.RoleNode}},
 		}
-		seen := map[string]found{}
+		seen, cas := map[string]found{}, map[pki.CAName]pki.Authority{}
 		for _, h := range cluster.Hosts()[:2] {
-			seen[h.Name] = must(look(t.Context(), hosttest.Local{Banner: "welcome"}, script(h, install(t, h))))
+			seen[h.Name] = must(look(t.Context(), hosttest.Local{Banner: "welcome"}, script(h, install(t, h, cas))))
 		}
 		if c.change != nil {
 			c.change(cluster, seen["m1"], seen["n1"])

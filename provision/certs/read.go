@@ -47,21 +47,21 @@ type found struct {
 // file is a file that should have a certificate.
 type file struct {
 	pki.Description
+	printed string // by pki.PrintCertificates
 	damaged bool
 	plain   bool // no link, and a single certificate
 }
 
 const marker = "@@drover-certs@@ "
 
-// lookScript prints certificates. A kubelet's files also have its keys, so sed stops at the next line of dashes,
-// whatever that line says.
+// lookScript prints certificates, and none of the keys that a kubelet has in the same files.
 const lookScript = `# drover certs
 export LC_ALL=C
 echo
 for f in %[2]s; do
 [ -e "%[1]s$f" ] || continue
 if [ -L "%[1]s$f" ]; then echo "` + marker + `link $f"; else echo "` + marker + `file $f"; fi
-` + pki.PrintCertificates + ` "%[1]s$f" || exit
+%[5]s "%[1]s$f" || exit
 echo
 done
 for f in %[3]s; do [ ! -s "%[1]s$f" ] || echo "` + marker + `key $f"; done
@@ -84,7 +84,7 @@ func script(h inventory.Host, root string) string {
 	for _, k := range kubelets() {
 		paths = append(paths, k.path)
 	}
-	return fmt.Sprintf(lookScript, root, strings.Join(paths, " "), strings.Join(keys, " "), manifests.KubeletUnit+" "+manifests.ControllerUnit)
+	return fmt.Sprintf(lookScript, root, strings.Join(paths, " "), strings.Join(keys, " "), manifests.KubeletUnit+" "+manifests.ControllerUnit, pki.PrintCertificates)
 }
 
 func look(ctx context.Context, h host.Reader, script string) (found, error) {
@@ -101,7 +101,7 @@ func look(ctx context.Context, h host.Reader, script string) (found, error) {
 		switch s.Name {
 		case "file", "link":
 			d, err := pki.Describe([]byte(s.Body))
-			f.files[s.Args] = file{d, err != nil, s.Name == "file" && strings.Count(s.Body, "-----BEGIN ") == 1}
+			f.files[s.Args] = file{d, s.Body, err != nil, s.Name == "file" && strings.Count(s.Body, "-----BEGIN ") == 1}
 		case "key":
 			f.keys[s.Args] = true
 		case "running":

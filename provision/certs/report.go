@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"crypto/x509"
 	"fmt"
 	"slices"
 	"time"
@@ -55,6 +56,7 @@ type judgement struct {
 	now      time.Time
 	late     time.Duration       // the remaining validity at which apply renews
 	approver bool                // a controller runs, or may run on a master that was not read
+	trusted  []*x509.Certificate // the cluster's CAs, by the masters that were read
 	troubles []string            // in the order found
 	hosts    map[string][]string // by trouble
 }
@@ -68,6 +70,9 @@ func judge(c *inventory.Cluster, seen map[string]found, unreachable map[string]e
 	j.approver = slices.ContainsFunc(c.KubeMasters, func(m inventory.Host) bool {
 		return unreachable[m.Name] != nil || seen[m.Name].running[manifests.ControllerUnit]
 	})
+	for _, m := range c.KubeMasters {
+		j.trusted = append(j.trusted, pki.ParseCertificates([]byte(seen[m.Name].files[pki.CANamed(pki.ClusterCA).Cert.Path].printed))...)
+	}
 	for _, h := range c.Hosts() {
 		switch f := seen[h.Name]; {
 		case unreachable[h.Name] != nil:
@@ -165,25 +170,24 @@ func (j *judgement) leaves(h inventory.Host, f found) {
 }
 
 func (j *judgement) kubelet(h inventory.Host, f found) {
-	const anew = "delete " + kubeletServerPath + " there, and run `drover apply`"
 	for _, k := range kubelets() {
-		cert, ok := j.readable(h, f, k.name, k.path)
-		if !ok {
+		cert, by := f.files[k.path], ByNothing
+		switch _, flaw := pki.JudgeKubelet(cert.printed, h.Name, j.trusted, j.now); {
+		case flaw == pki.Unreadable:
+			j.trouble(h, "%s is absent or damaged: `drover apply` issues it anew", k.name)
 			continue
-		}
-		left, by := cert.NotAfter.Sub(j.now), ByNothing
-		switch {
-		case left <= 0 && !k.approved: // the kubelet needs it to ask for a new one
-			j.trouble(h, "%s has expired: %s", k.name, anew)
+		case flaw == pki.Expired:
+			by = ByApply
+			j.trouble(h, "%s has expired: `drover apply` renews it", k.name)
+		case flaw != "":
+			by = ByApply
+			j.trouble(h, "%s is %s: `drover apply` issues it anew", k.name, flaw)
 		case !k.rotates(h):
 			j.trouble(h, "%s is not renewed: the inventory turns the kubelet's %s off", k.name, k.setting)
 		case !f.running[manifests.KubeletUnit]:
 			j.trouble(h, "%s does not run, so its certificates are not renewed: run `drover apply`", manifests.KubeletUnit)
 		case k.approved && !j.approver:
 			j.trouble(h, "%s is not renewed: no master runs %s, which approves it; run `drover apply`", k.name, manifests.ControllerUnit)
-		case left < cert.NotAfter.Sub(cert.NotBefore)/12: // a kubelet asks when a tenth is left, at the latest
-			by = ByKubelet
-			j.trouble(h, "the kubelet should have renewed %s by now: see `kubectl get csr`, or %s", k.name, anew)
 		default:
 			by = ByKubelet
 		}

@@ -119,6 +119,12 @@ func (h *Host) probeOutput(s *hosttest.State, script string) ([]byte, error) {
 	for _, n := range inScope(s, sections["files"]) {
 		printFile(&out, n, s.Files[n])
 	}
+	section("certificates")
+	for _, n := range words(sections["certificates"], "for p in ", "; do ") {
+		if text, there := certificates(s, n); there {
+			fmt.Fprintf(&out, ">%s\n%s", n, text)
+		}
+	}
 	if body, verified := sections["digests"]; verified {
 		section("digests")
 		for _, n := range inScope(s, body) {

@@ -1,6 +1,7 @@
 package fleettest
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -13,6 +14,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/internal/pki"
 )
 
 // This file simulates what a rotation of keys needs.
@@ -63,11 +65,24 @@ func relink(s *hosttest.State, c hosttest.Call) host.Result {
 
 // firstCertificate simulates printing the certificate that a link leads to.
 func firstCertificate(s *hosttest.State, c hosttest.Call) host.Result {
-	block, _ := pem.Decode([]byte(s.Files[s.Files[c.Argv[1]].Target].Content))
-	if block == nil {
+	text, there := certificates(s, c.Argv[1])
+	if !there {
 		return host.Result{Exit: 2}
 	}
-	return host.Result{Stdout: pem.EncodeToMemory(block)}
+	return host.Result{Stdout: []byte(text)}
+}
+
+// certificates simulates pki.PrintCertificates for a file, or a link to one.
+func certificates(s *hosttest.State, name string) (text string, there bool) {
+	f, there := s.Files[cmp.Or(s.Files[name].Target, name)]
+	for block, rest := pem.Decode([]byte(f.Content)); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			text += string(pem.EncodeToMemory(block))
+		} else {
+			text += pki.KeyMark + "\n"
+		}
+	}
+	return text, there
 }
 
 // storedSecrets returns what etcd has below dir: one Secret, encrypted with the first key of the master.

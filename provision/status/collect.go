@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/assess"
@@ -157,7 +156,8 @@ func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeSta
 	if !out.isNew() { // a new host gets the whole preflight
 		checkMachine(o, h, &out)
 	}
-	out.Certificates = o.certificates(h.Name)
+	out.Certificates = append(o.certificates(h.Name), o.kubeletCertificates(h.Name)...)
+	slices.SortStableFunc(out.Certificates, func(a, b Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
 	return out
 }
 
@@ -210,38 +210,6 @@ func (o *Observation) components(hostname string) []Component {
 		out = append(out, c)
 	}
 	return out
-}
-
-// certificates returns a host's leaf certificates, soonest expiry first. It omits the kubelet's own: the kubelet
-// renews them, and their files contain private keys, which drover does not read.
-func (o *Observation) certificates(hostname string) []Expiry {
-	out := []Expiry{}
-	for _, r := range o.Wanted.Resources {
-		c, ok := r.(resource.Certificate)
-		if !ok || c.Host != hostname {
-			continue
-		}
-		if _, there := o.State.Probes[hostname].Files[c.Cert.Cert.Path]; !there {
-			out = append(out, Expiry{Name: c.Cert.Name, Why: "absent"})
-			continue
-		}
-		desc, err := pki.Describe([]byte(o.State.Probes[hostname].Texts[c.Cert.Cert.Path]))
-		if err != nil {
-			out = append(out, Expiry{Name: c.Cert.Name, Why: "unreadable"})
-			continue
-		}
-		e := o.expiry(c.Cert.Name, desc)
-		if left := desc.NotAfter.Sub(o.Source.Now()); left < pki.ScheduleFor(c.Cert.Leaf.Validity).Late {
-			e.EndsIn = pki.Span(left)
-		}
-		out = append(out, e)
-	}
-	slices.SortStableFunc(out, func(a, b Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
-	return out
-}
-
-func (o *Observation) expiry(name string, d pki.Description) Expiry {
-	return Expiry{Name: name, NotAfter: d.NotAfter.UTC(), DaysLeft: int(d.NotAfter.Sub(o.Source.Now()) / (24 * time.Hour)), ended: !d.NotAfter.After(o.Source.Now())}
 }
 
 // authorities returns the expiry of the cluster's CAs. It is empty if no master was found that holds them.

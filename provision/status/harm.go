@@ -12,7 +12,7 @@ import (
 type harm int
 
 const (
-	harmCause   harm = iota + 1 // a master's disk, link or hanging unit, which explains the state of etcd or the API
+	harmCause   harm = iota + 1 // a master's disk, link, certificate or hanging unit, which explains the state of etcd or the API
 	harmQuorum                  // etcd has no quorum, or no master is left
 	harmAPI                     // nothing in the cluster can be changed
 	harmRefused                 // `drover apply` refuses to run, and so mends none of the problems below

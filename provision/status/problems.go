@@ -95,7 +95,7 @@ func (s Status) findProblems() (ps problems) {
 			ps = append(ps, h.failures...)
 		}
 	}
-	ps = slices.Concat(ps, s.peerProblems(), s.controlProblems())
+	ps = slices.Concat(ps, s.certificateProblems(), s.peerProblems(), s.controlProblems())
 	for _, h := range s.Hosts {
 		if s.API.OK && h.Node.Why == NoNode && !h.isNew() {
 			ps.add(harmHost, missingNodeFix, missingNode, h.Name)
@@ -129,7 +129,7 @@ func (s Status) findProblems() (ps problems) {
 	return slices.Concat(ps, s.sessions().problems(), s.driftProblems(len(causes)))
 }
 
-// hostProblems returns the problems of a host's components and certificates.
+// hostProblems returns the problems of a host's components.
 func (s Status) hostProblems(h HostStatus) (ps problems) {
 	switch {
 	case h.copied: // see copyProblems
@@ -171,16 +171,6 @@ func (s Status) hostProblems(h HostStatus) (ps problems) {
 			log = "`kubectl -n kube-system describe pods -l k8s-app=calico-node`"
 		}
 		ps.add(harmEffect, "remove the cause that "+log+" shows", "%s: %s", h.Name, why)
-	}
-	for _, c := range h.Certificates {
-		switch {
-		case c.Why != "":
-			ps.add(harmHost, "`drover apply` issues it anew", "%s: the certificate %s is %s", h.Name, c.Name, c.Why)
-		case c.ended:
-			ps.add(harmHost, "`drover apply` renews it", "%s: the certificate %s has expired", h.Name, c.Name)
-		case c.EndsIn != "":
-			ps.add(harmLater, "`drover apply` renews it", "%s: the certificate %s ends in %s", h.Name, c.Name, c.EndsIn)
-		}
 	}
 	return ps
 }

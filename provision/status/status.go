@@ -80,12 +80,13 @@ func (c Component) Works() bool { return c.Up() && c.Trouble == "" }
 type Expiry struct {
 	Name     string    `json:"name"`
 	NotAfter time.Time `json:"not_after"`
-	DaysLeft int       `json:"days_left"`
+	DaysLeft int       `json:"days_left"`     // negative once it has expired
 	Why      string    `json:"why,omitempty"` // what is wrong with it
 	// EndsIn is the time that a host's certificate has left, such as "29 days". It is empty until apply would renew it.
 	EndsIn string `json:"-"`
 
-	ended bool
+	ended   bool
+	kubelet bool // it is a kubelet's
 }
 
 // NoNode is the NodeStatus.Why of a host that has not joined or was removed.

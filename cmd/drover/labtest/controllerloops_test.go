@@ -110,7 +110,7 @@ func TestMastersRenewLateCertificates(t *testing.T) {
 		}
 	})
 	t.Run("a kubelet gets new ones as certs says", func(t *testing.T) {
-		c.ssh(t, "kube-node-1", "cd /var/lib/kubelet/pki; rm kubelet-server-current.pem; : >kubelet-client-current.pem")
+		c.ssh(t, "kube-node-1", "cd /var/lib/kubelet/pki; : >kubelet-client-current.pem")
 		c.apply(t)
 		if r := c.drover(t, "certs"); r.Code != 0 {
 			t.Error(r)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
@@ -260,7 +261,7 @@ func snapshotSummary(s *status.EtcdSnapshot) string {
 	return fmt.Sprintf("%s old: %s:%s", age, s.Host, s.Path)
 }
 
-// certificateSummary names the valid host certificate and the CA that expire first.
+// certificateSummary names the host certificate and the CA that expire first.
 func certificateSummary(s status.Status) string {
 	text := "none was seen"
 	var first status.Expiry
@@ -272,7 +273,9 @@ func certificateSummary(s status.Status) string {
 			}
 		}
 	}
-	if where != "" {
+	if first.DaysLeft < 0 {
+		text = fmt.Sprintf("the first to end is %s on %s, which expired on %s", first.Name, where, first.NotAfter.Format(time.DateOnly))
+	} else if where != "" {
 		text = fmt.Sprintf("the first to end is %s on %s, in %d days", first.Name, where, first.DaysLeft)
 	}
 	if len(s.Authorities) > 0 {

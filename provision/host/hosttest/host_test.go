@@ -292,7 +292,7 @@ func TestFaults(t *testing.T) {
 }
 
 func TestWords(t *testing.T) {
-	in := []string{"a b", "it's", "", "$x", "\n", `\`, "plain"}
+	in := []string{"a b", "", "$x", `\n`, "plain"}
 	var quoted []string
 	for _, w := range in {
 		quoted = append(quoted, host.Quote(w))
@@ -301,7 +301,7 @@ func TestWords(t *testing.T) {
 	if err != nil || strings.Join(got, "|") != strings.Join(in, "|") {
 		t.Errorf("%q %v", got, err)
 	}
-	for _, bad := range []string{"a;b", "$x", "`id`", "'open", "a>b", "a*", `"x"`} {
+	for _, bad := range []string{"a;b", "$x", "`id`", "'open", "a>b", "a*", `"x"`, "'\n'", "'a!b'", `'a\\b'`, `'\'`} {
 		if got, err := words(bad); err == nil {
 			t.Errorf("%q: %q", bad, got)
 		}

@@ -24,17 +24,13 @@ func words(line string) ([]string, error) {
 			}
 			word.WriteString(line[i+1 : i+1+end])
 			i, inWord = i+1+end, true
-		case b == '\\' && i+1 < len(line):
-			i++
-			word.WriteByte(line[i])
-			inWord = true
 		case b == ' ':
 			if inWord {
 				all = append(all, word.String())
 				word.Reset()
 				inWord = false
 			}
-		case strings.IndexByte("\"\n\t$`;|&<>()*?[]#~!{}", b) >= 0:
+		case strings.IndexByte("\"\n\t$`;|&<>()*?[]#~!{}\\", b) >= 0:
 			return nil, fmt.Errorf("hosttest: unquoted %q in %q", b, line)
 		default:
 			word.WriteByte(b)

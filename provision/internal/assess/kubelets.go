@@ -30,7 +30,7 @@ const (
 	requestAbandoned = 20 * time.Minute
 )
 
-const kubeletServerCert = manifests.KubeletPKIDir + "/kubelet-server-current.pem"
+const kubeletServerCert = pki.KubeletServerPath
 
 // WaitingKubelets returns the kubelets that still wait for a certificate, for however short a time. It leaves out
 // those whose Node is gone, and those that have got a certificate since, as from `drover apply`.
@@ -159,7 +159,7 @@ func logsFaults(s *observed.State, waiting []kube.Waiting, now time.Time) (fault
 
 // logsCause describes a failure, and reports whether a new serving certificate ends it.
 func logsCause(l observed.Logs) (why, fix string, ofCertificate bool) {
-	const anew = "delete " + kubeletServerCert + " there, then `drover apply`"
+	const anew = "there, `sudo rm -f " + kubeletServerCert + "`, then `drover apply`"
 	switch l.Failure {
 	case kube.KubeletNoCertificate:
 		return "the kubelet's serving certificate is missing or has expired", anew, true

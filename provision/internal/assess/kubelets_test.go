@@ -84,7 +84,7 @@ func TestKubeletsThatWait(t *testing.T) {
 		"refused":      {list{waits("n1", 0, 0, certsv1.CertificateDenied), waits("n2", 0, 0, certsv1.CertificateFailed)}, nil, []string{"denied", "signing failed"}},
 
 		"a closed port":         {list{young}, fails(kube.KubeletUnreached), []string{"n1: kubectl logs and exec fail: the API server on m1 gets no answer from the kubelet; fix: open TCP 10250"}},
-		"no certificate":        {nil, fails(kube.KubeletNoCertificate), []string{"is missing or has expired; fix: delete /var/lib/kubelet/pki/kubelet-server-current.pem"}},
+		"no certificate":        {nil, fails(kube.KubeletNoCertificate), []string{"is missing or has expired; fix: there, `sudo rm -f /var/lib/kubelet/pki/kubelet-server-current.pem"}},
 		"it has just asked":     {list{young}, fails(kube.KubeletNoCertificate), nil},
 		"it has asked long ago": {list{overdue}, fails(kube.KubeletExpired), []string{"pending", "fix: that of its certificate request"}},
 		"no right":              {nil, fails(kube.KubeletForbidden), []string{"drover:kubelet-api-admin"}},

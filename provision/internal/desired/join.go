@@ -169,11 +169,12 @@ func membershipID(c *inventory.Cluster, h inventory.Host) plan.ID {
 // them.
 const (
 	kubeletClientCert = identity.KubeletCert
-	kubeletServerCert = manifests.KubeletPKIDir + "/kubelet-server-current.pem"
+	kubeletServerCert = pki.KubeletServerPath
 )
 
 // join returns the step that writes the kubelet's credentials, so that no certificate request has to be approved
-// when the kubelet joins. joining reports whether this run has written them.
+// when the kubelet joins. It also replaces those that have a flaw: a kubelet that cannot log in cannot ask for new ones.
+// joining reports whether this run has written them on a host that lacked them.
 func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, joining func() bool) {
 	given := false
 	return resource.Step{
@@ -186,9 +187,9 @@ func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, j
 					return nil, nil
 				}
 			}
-			return plan.State{"kubelet": "can join"}, nil
+			return plan.State{"kubelet": cmp.Or(b.credentialsFlaw(h, seen.Hosts[h.Name]), "can join")}, nil
 		},
-		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
+		Perform: func(ctx context.Context, w resource.Env, c plan.Change) error {
 			files, err := b.credentials(h)
 			if err != nil {
 				return err
@@ -197,10 +198,16 @@ func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, j
 			if err != nil {
 				return err
 			}
+			// The links may lead to these files already. Without one, the step stays pending until the restart.
+			if c.Before != nil {
+				if err := remove(ctx, w, h.Name, kubeletServerCert); err != nil {
+					return err
+				}
+			}
 			if err := out.WriteFiles(ctx, files); err != nil {
 				return err
 			}
-			given = true
+			given = c.Before == nil
 			argv := []string{"sh", "-c", joinScript, "drover-join", manifests.KubeletUnit, manifests.KubeletBootstrapKubeconfig}
 			for _, f := range files[1:] {
 				argv = append(argv, f.Path)
@@ -209,6 +216,20 @@ func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, j
 			return err
 		},
 	}, func() bool { return given }
+}
+
+// credentialsFlaw returns why the credentials that a kubelet has must be replaced, or "".
+func (b *builder) credentialsFlaw(h inventory.Host, snap facts.Snapshot) string {
+	trusted := b.Bundle.Issuers(pki.ClusterCA)
+	for _, f := range pki.KubeletFiles() {
+		if _, flaw := pki.JudgeKubelet(snap.Texts[f.Path], h.Name, trusted, b.Now()); flaw != "" {
+			return fmt.Sprintf("the certificate %s is %s", f.Name, flaw)
+		}
+	}
+	if snap.Files[manifests.KubeletKubeconfig].Size == 0 {
+		return manifests.KubeletKubeconfig + " is empty"
+	}
+	return ""
 }
 
 func joinID(h inventory.Host) plan.ID { return plan.NewID(h.Name, "kubelet", "join") }

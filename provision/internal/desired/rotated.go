@@ -30,8 +30,7 @@ func (b *builder) rotatedInputs(h inventory.Host, files ...pki.File) (items []pl
 	return items
 }
 
-// KubeletIssuerPath has the key ID of the CA from which a kubelet has its certificates. A probe cannot read these
-// themselves, because their files have the keys too.
+// KubeletIssuerPath has the key ID of the CA from which a rotation has last given a kubelet its certificates.
 const KubeletIssuerPath = manifests.KubeletPKIDir + "/issuer.drover"
 
 // KubeletCertificates returns the paths of a kubelet's serving and client certificates.

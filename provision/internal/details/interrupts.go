@@ -39,6 +39,8 @@ func interrupts(c *plan.Change, cluster *inventory.Cluster, masters int) string 
 	switch kind, name, _ := strings.Cut(c.ID.What(), ":"); {
 	case kind == "unit" && !(resource.Unit{}).Down(c.Before): // a unit that is down has nothing to interrupt
 		return byRestart(name, masters)
+	case kind == "kubelet" && name == "join": // its credentials are replaced
+		return byRestart(manifests.KubeletUnit, masters)
 	case kind == "object":
 		return byObject(name, c.Before["fields"], cluster.BigIPs)
 	case kind == "bgp-password" && name == calico.MeshSecretName:

@@ -39,6 +39,12 @@ func (s *parser) section(name, body string) error {
 		s.values(body)
 	case "files", "digests":
 		return s.files(body)
+	case "certificates": // for each file, a line with ">" and its name, and then its text
+		for file := range strings.SplitSeq(strings.TrimPrefix(body, ">"), "\n>") {
+			if name, text, _ := strings.Cut(file, "\n"); name != "" {
+				s.Texts[s.intern(name)] = strings.Clone(text)
+			}
+		}
 	case "units":
 		s.units(body)
 	case "proxies": // units that run with a proxy that they would not get after a restart

@@ -13,6 +13,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
@@ -190,6 +191,9 @@ func (s Scope) script(before string) script {
 	if len(s.Trees)+len(s.Paths) > 0 {
 		section("files", s.files())
 	}
+	if pairs := s.keyPairs(); len(pairs) > 0 {
+		section("certificates", "for p in "+strings.Join(quoted(pairs), " ")+`; do [ -f "$p" ] || continue; echo ">$p"; `+pki.PrintCertificates+` "$p"; done`)
+	}
 	if len(s.Digested) > 0 {
 		section("digests", s.digests())
 	}
@@ -326,6 +330,17 @@ func gather(b *strings.Builder, paths []string, test string) {
 	if len(paths) > 0 {
 		fmt.Fprintf(b, "for p in %s; do %s && set -- \"$@\" \"$p\"; done\n", strings.Join(quoted(paths), " "), test)
 	}
+}
+
+// keyPairs returns those of Paths in which a kubelet keeps a certificate with its key. Their text is what
+// pki.PrintCertificates prints. Links are followed.
+func (s Scope) keyPairs() (paths []string) {
+	for _, p := range s.Paths {
+		if strings.HasSuffix(p, "-current.pem") {
+			paths = append(paths, p)
+		}
+	}
+	return paths
 }
 
 // textNames returns the name patterns of files whose content is read.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/droverctl/drover/manifests"
 )
@@ -67,6 +68,9 @@ func (m machine) running(t *testing.T, pods netip.Prefix) string {
 			err = cmp.Or(err, os.Symlink(target, name))
 		} else if content != "" {
 			err = cmp.Or(err, os.WriteFile(name, []byte(content), 0o755))
+		}
+		if age, bad := time.ParseDuration(strings.TrimPrefix(content, "age ")); bad == nil {
+			err = cmp.Or(err, os.Chtimes(name, time.Time{}, time.Now().Add(-age)))
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -163,6 +167,8 @@ func TestObstaclesOfPods(t *testing.T) {
 		"a hidden database":  {machine{"proc/6/fd/8": "->../../../disk/" + database, "disk/" + database: "data"}, "hidden containerd"},
 		"a deleted database": {machine{"proc/6/fd/8": "->/var/lib/containerd/" + database + " (deleted)"}, ""},
 		"a lost plugin":      {machine{"opt/cni/bin/calico": ""}, "cni /opt/cni/bin/calico"},
+		"a token that lasts": {machine{"etc/cni/net.d/calico-kubeconfig": "age 23h"}, ""},
+		"an expired token":   {machine{"etc/cni/net.d/calico-kubeconfig": "age 25h"}, "token /etc/cni/net.d/calico-kubeconfig"},
 		"before Calico runs": {machine{"opt/cni/bin/calico": "", "proc/9/comm": ""}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 // This file finds the routes, links, mounts and lost files that keep a member's pods from working.
 
 // ObstacleScript returns shell code that prints the lines that Settings.Add reads as obstacles. It only reads, and
-// starts three processes on a host that is well. It needs the variables and functions of Script(true), the function
+// starts four processes on a host that is well. It needs the variables and functions of Script(true), the function
 // felix, and in $etcd and $containerd the PIDs of those units if they are active.
 func ObstacleScript(pods netip.Prefix) string {
 	return "pods=" + pods.String() + "\n" + routes + links + mounts + cniFiles
@@ -70,10 +70,14 @@ hidden etcd "$etcd" member/snap/db
 hidden containerd "$containerd" io.containerd.metadata.v1.bolt/meta.db
 `
 
-// cniFiles prints the first of the files that calico-node installs at its start and that is gone since.
+// cniFiles prints the first of the files that calico-node installs at its start and that is gone since. It also
+// prints the plugin's kubeconfig if its token has expired. That lasts 24 hours, and calico-node renews it by a timer that
+// stands still while a machine is suspended.
 const cniFiles = `for f in /etc/cni/net.d/10-calico.conflist /etc/cni/net.d/calico-kubeconfig /opt/cni/bin/calico /opt/cni/bin/calico-ipam /var/lib/calico/nodename; do
 [ -e "$root$f" ] || { felix >/dev/null && echo "obstacle cni $f"; break; }
 done
+f=/etc/cni/net.d/calico-kubeconfig
+[ -z "$(find "$root$f" -mmin +1440 2>/dev/null)" ] || ! felix >/dev/null || echo "obstacle token $f"
 `
 
 // Fault is something on a host that harms the cluster, and that drover leaves alone.
@@ -123,11 +127,15 @@ func fault(c *inventory.Cluster, kind string, w []string) Fault {
 		return Fault{"", fmt.Sprintf("the database of %s is no longer in /var/lib/%[1]s, so it will start without its data", w[0]),
 			fmt.Sprintf("mount its disk again or, if something was mounted over it, run `umount /var/lib/%s`", w[0])}
 	case "cni":
-		return Fault{"", w[0] + " is gone, so no new pod starts",
-			"run `kubectl -n kube-system delete pod -l k8s-app=calico-node --field-selector spec.nodeName=" + ThisHost + "`"}
+		return Fault{"", w[0] + " is gone, so no new pod starts", restartCalico}
+	case "token":
+		return Fault{"", "the token in " + w[0] + " has expired, so no new pod starts", restartCalico}
 	}
 	return Fault{}
 }
+
+// restartCalico is the fix for what calico-node installs at its start.
+const restartCalico = "run `kubectl -n kube-system delete pod -l k8s-app=calico-node --field-selector spec.nodeName=" + ThisHost + "`"
 
 // overlapCheck is the preflight check for networks of a host that overlap the cluster's.
 const overlapCheck = "network-overlap"

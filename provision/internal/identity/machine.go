@@ -4,10 +4,11 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/membership"
+	"github.com/droverctl/drover/provision/internal/pki"
 )
 
 // KubeletCert is the client certificate and key of a kubelet. A machine that has it has joined a cluster.
-const KubeletCert = manifests.KubeletPKIDir + "/kubelet-client-current.pem"
+const KubeletCert = pki.KubeletClientPath
 
 // etcdWAL exists on every machine on which etcd has started.
 const etcdWAL = manifests.EtcdDataDir + "/member/wal"

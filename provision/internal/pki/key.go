@@ -18,9 +18,19 @@ const hidden = "(private key)"
 // a pointer, because fmt cannot call methods on unexported struct fields and would print its value.
 type Key struct{ private *ecdsa.PrivateKey }
 
-// PrintCertificates is a shell command that prints only the certificates of the PEM file that follows it, so that a key in
-// the same file stays on its host. Each ends at the next line of dashes, whatever that says.
-const PrintCertificates = `sed -n '/^-----BEGIN CERTIFICATE-----/,/^-----/p'`
+// PrintCertificates is a shell command that prints only the whole certificates of the PEM file that follows it, so that a
+// key in the same file stays on its host, also if the file is damaged. For a key it prints KeyMark. It starts no process.
+const PrintCertificates = `certificates() { c=; while read -r l || [ "$l" ]; do case $l in
+-----BEGIN?CERT*) c='-----BEGIN CERTIFICATE-----' ;;
+-----END?CERT*) [ -z "$c" ] || printf '%s\n' "$c" '-----END CERTIFICATE-----'; c= ;;
+-----END*KEY-----*) echo '` + KeyMark + `'; c= ;;
+*[-@\>]*) c= ;;
+*) c="${c:+$c
+$l}" ;;
+esac; l=; done <"$1"; }; certificates`
+
+// KeyMark is the line that stands for a key in the output of PrintCertificates.
+const KeyMark = "(key)"
 
 // NewKey creates a key. P-256 signatures are much faster than RSA signatures, which matters for
 // each TLS handshake of the API server.

@@ -128,6 +128,8 @@ func (c Certificate) Observe(_ context.Context, seen Observation) (plan.State, e
 	switch {
 	case !ok:
 		state["key"] = "absent"
+	case key.Size == 0:
+		state["key"] = "empty"
 	default:
 		state["key"] = modeText(key.Mode)
 	}

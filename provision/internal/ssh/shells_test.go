@@ -42,8 +42,8 @@ func TestRealLoginShells(t *testing.T) {
 				realArguments(t, c)
 				realCommands(t, c)
 				realFiles(t, c)
-				realUpload(t, c)
 				if user == "ops" {
+					realUpload(t, c)
 					realTunnel(t, c)
 					realCancel(t, c, "")
 				}

@@ -2,6 +2,7 @@ package trust
 
 import (
 	"bytes"
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -24,6 +25,14 @@ func (b *Bundle) Rotations() Rotations {
 // Trusted returns the certificates by which to verify what a CA has signed, in PEM format: two during a rotation.
 func (b *Bundle) Trusted(name pki.CAName) []byte {
 	return b.shared[pki.CANamed(name).Cert.Path]
+}
+
+// Issuers returns the certificates of Trusted. It parses nothing while there is only one.
+func (b *Bundle) Issuers(name pki.CAName) []*x509.Certificate {
+	if text := b.Trusted(name); bytes.Count(text, []byte("-----BEGIN ")) != 1 {
+		return pki.ParseCertificates(text)
+	}
+	return []*x509.Certificate{b.Authority(name).Cert}
 }
 
 // OperatorAuthority returns the CA that signs kubeconfigs. In a rotation that is the new one as soon as all API servers
