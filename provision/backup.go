@@ -173,6 +173,7 @@ func PackBackup(ctx context.Context, snapshotFile string, r BackupRequest) error
 	if err != nil {
 		return err
 	}
+	taken = taken.Given(snapshot.CompareHere(ctx))
 	in, err := os.Open(snapshotFile)
 	if err != nil {
 		return err

@@ -24,6 +24,8 @@ type CheckReport struct {
 	Unseen []string
 	// Faults lists what harms the cluster without being a difference in Plan, each with its fix.
 	Faults []string
+	// Fixes says what to do about the differences in Plan that `drover apply` does not end.
+	Fixes map[plan.ID]string
 	// Waiting describes the upgrades and BGP passwords that the inventory asks for but `drover apply` leaves.
 	Waiting []string
 	// Run is the active drover run that holds the cluster-wide lock, or nil. Same is true if that run uses the
@@ -48,7 +50,7 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 	p, err := client.Plan(ctx, apply.Operation{})
 	if p != nil {
 		r.Plan, r.Unreachable, r.Unseen, r.Waiting = p.Plan, maps.Clone(p.Unreachable), p.Unseen, p.Waiting
-		r.Faults = p.found.Faults
+		r.Faults, r.Fixes = p.found.Faults, p.found.FailingFixes(p.Plan)
 		for _, name := range slices.Sorted(maps.Keys(p.Unreachable)) {
 			if why := p.found.State.LeftOut(name); why != nil {
 				r.LeftOut = append(r.LeftOut, why.Error())

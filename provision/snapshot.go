@@ -51,7 +51,7 @@ func (l *Lock) takeSnapshot(ctx context.Context, unreachable map[string]error, t
 		}
 		masters = append(masters, w)
 	}
-	taken, err := snapshot.TakeOnAny(ctx, masters, l.client.options.Now)
+	taken, err := snapshot.TakeOnAny(ctx, masters, l.client.options.Now, l.client.source(l.client.cluster).CompareEtcd(ctx, unreachable))
 	if err != nil {
 		return out, fleet.WithUnreachable(unreachable, err)
 	}

@@ -23,6 +23,8 @@ type etcds struct {
 	lead   atomic.Uint64 // set by MoveLeader; by default the first running voter leads
 	space  etcdSpace
 	format etcdFormat
+	apart  sync.Map // the names of the members whose data differ from the others'
+	hashed atomic.Int64
 
 	mu      sync.Mutex
 	members []etcdMember

@@ -97,6 +97,25 @@ func (e *etcd) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse, 
 	return &pb.RangeResponse{Header: e.header(), Kvs: storedSecrets(e.host, string(r.Key))}, nil
 }
 
+// HashKV returns the same hash on all members, except those of PartEtcd.
+func (e *etcd) HashKV(context.Context, *pb.HashKVRequest) (*pb.HashKVResponse, error) {
+	if e.learner() {
+		return nil, rpctypes.ErrGRPCNotSupportedForLearner
+	}
+	e.hashed.Add(1)
+	out := &pb.HashKVResponse{Header: e.header(), Hash: 7, CompactRevision: -1, HashRevision: 1}
+	if _, apart := e.apart.Load(e.host.Name); apart {
+		out.Hash++
+	}
+	return out, nil
+}
+
+// PartEtcd gives a master's member other data than the rest, for good.
+func (cp *controlPlane) PartEtcd(name string) { cp.etcds.apart.Store(name, true) }
+
+// EtcdHashes returns how many hashes the members were asked for.
+func (cp *controlPlane) EtcdHashes() int64 { return cp.etcds.hashed.Load() }
+
 // change applies a membership change. It returns an error if there is no quorum, and fails the test if the
 // change breaks the quorum. If the test has scheduled a fault for this change (strike), change triggers it
 // and withholds the response until the request is canceled.

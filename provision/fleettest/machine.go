@@ -90,8 +90,14 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.HandleScript("# drover bird", h.bird)
 	m.HandleScript("# drover containerd", askContainerd)
 	// An empty journal and no listening ports.
-	m.HandleScript("# drover evidence", func(*hosttest.State, hosttest.Call) host.Result {
-		return host.Result{Stdout: []byte("@@drover-evidence@@ journal\n@@drover-evidence@@ listeners\n@@drover-evidence@@ end\n")}
+	m.HandleScript("# drover evidence", func(s *hosttest.State, _ hosttest.Call) host.Result {
+		journal := ""
+		for _, u := range s.Units {
+			if u.FailStart != "" {
+				journal += fmt.Sprintf("{\"MESSAGE\":%q}\n", u.FailStart)
+			}
+		}
+		return host.Result{Stdout: []byte("@@drover-evidence@@ journal\n" + journal + "@@drover-evidence@@ listeners\n@@drover-evidence@@ end\n")}
 	})
 	m.HandleScript("# drover listen", func(*hosttest.State, hosttest.Call) host.Result {
 		h.listens.Store(true)
@@ -305,7 +311,7 @@ func (h *Host) start(s *hosttest.State, unit string, enable bool) host.Result {
 		return host.Result{Exit: 1, Stderr: []byte("Failed to enable unit: Unit file " + unit + " does not exist.\n")}
 	}
 	u := s.Units[unit]
-	if h.broken(s, unit) {
+	if h.broken(s, unit) || u.FailStart != "" {
 		u.Active = false
 		s.Units[unit] = u
 		return host.Result{Exit: 1, Stderr: []byte("Job for " + unit + " failed because the control process exited with error code.\n")}

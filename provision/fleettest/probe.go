@@ -234,7 +234,11 @@ func printUnit(out *strings.Builder, s *hosttest.State, name string) {
 	} else {
 		file = ""
 	}
-	fmt.Fprintf(out, "Id=%s\nLoadState=%s\nActiveState=%s\nSubState=\nUnitFileState=%s\nNeedDaemonReload=no\nFragmentPath=%s\n\n", name, load, active, enabled, file)
+	sub := ""
+	if !u.Active && u.FailStart != "" { // drover's units have Restart=always
+		active, sub = "activating", "auto-restart"
+	}
+	fmt.Fprintf(out, "Id=%s\nLoadState=%s\nActiveState=%s\nSubState=%s\nUnitFileState=%s\nNeedDaemonReload=no\nFragmentPath=%s\n\n", name, load, active, sub, enabled, file)
 }
 
 func fileMode(m uint64) fs.FileMode { return fs.FileMode(m) & fs.ModePerm }

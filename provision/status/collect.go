@@ -237,12 +237,16 @@ func (o *Observation) etcdStatus(ctx context.Context) EtcdStatus {
 	}
 	status, err := o.askEtcd(ctx)
 	if err != nil {
-		out.Text = err.Error()
+		out.Text, out.data = err.Error(), o.etcdDataProblems(etcd.Agreement{})
 		return out
 	}
+	agreement := o.compareEtcd(ctx, status)
+	out.Agreement, out.data = agreement.String(), o.etcdDataProblems(agreement)
 	out.Health = Health{OK: true, Text: "healthy"}
 	if err := status.Err(); err != nil {
 		out.Health = Health{Text: err.Error()}
+	} else if agreement.Differs() {
+		out.Health = Health{Text: membersDiffer}
 	}
 	out.Quorum, out.noQuorum = status.Quorum().String(), !status.Quorum().Has()
 	out.quota = o.etcdQuota(ctx, status)
@@ -293,7 +297,7 @@ func (o *Observation) differences(ctx context.Context) Differences {
 	}
 	refused := func(c plan.Change) bool { return o.Refusals.Concern(c.ID.Host()) }
 	p.Changes = slices.DeleteFunc(p.Changes, refused)
-	out.Things = len(p.Changes)
+	out.Things, out.failing = len(p.Changes), o.FailingFixes(p)
 	for _, c := range p.Pending() {
 		// The cluster has CAs, so a resource that cannot be observed may exist already. Do not report it as a
 		// change.

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -149,6 +150,7 @@ func (s Status) hostProblems(h HostStatus) (ps problems) {
 	}
 	for _, c := range h.Components {
 		start := fmt.Sprintf("`drover apply` starts it; if it stops again, `journalctl -u %s` there says why", c.Unit)
+		start = cmp.Or(s.failingFix(h.Name, c.Unit), start)
 		switch cause := mendFirst(s, h, c); {
 		case c.Unstarted: // see driftProblems
 		case cause != "":

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/etcd"
 )
@@ -28,6 +29,7 @@ func (s Status) controlProblems() (ps problems) {
 		ps.add(harmQuorum, NoMasterFix, "no master is left: %s: unreachable, or without the cluster's data", strings.Join(gone, ", "))
 		return ps
 	}
+	ps = append(ps, s.Etcd.data...)
 	if s.Etcd.quota != "" {
 		rank := harmLater
 		if s.Etcd.alarmed {
@@ -36,7 +38,10 @@ func (s Status) controlProblems() (ps problems) {
 		ps.adopt(rank, "`drover etcd defrag`", s.Etcd.quota)
 	}
 	apiFix := "`drover apply` starts what has stopped; if that fails, `journalctl -u kube-apiserver` on the masters says why"
-	if !s.Etcd.OK && s.Etcd.Text != assess.ErrNoKeys.Error() { // missing CA keys are reported in s.Refusals
+	if len(masters) > 0 && !slices.ContainsFunc(masters, func(name string) bool { return s.failingFix(name, manifests.APIServerUnit) == "" }) {
+		apiFix = "the API server of each master: " + s.failingFix(masters[0], manifests.APIServerUnit)
+	}
+	if !s.Etcd.OK && s.Etcd.Text != membersDiffer && s.Etcd.Text != assess.ErrNoKeys.Error() { // missing CA keys are reported in s.Refusals
 		p := s.etcdProblem()
 		if ps = append(ps, p); p.harm == harmQuorum {
 			apiFix = "mend etcd first, then run `drover apply`"
@@ -94,8 +99,14 @@ func (s Status) etcdProblem() problem {
 	listed := len(s.Etcd.Members) > 0
 	const seeJournal = "`journalctl -u etcd` on the masters says more"
 	var steps []string
-	if len(stopped) > 0 {
+	fixOf := func(name string) string { return s.failingFix(name, manifests.EtcdUnit) }
+	if stopped := slices.DeleteFunc(slices.Clone(stopped), func(name string) bool { return fixOf(name) != "" }); len(stopped) > 0 {
 		steps = append(steps, fmt.Sprintf("start etcd on %s if it has stopped: `drover apply`, or there `sudo systemctl start etcd`", strings.Join(stopped, ", ")))
+	}
+	for _, name := range stopped {
+		if fixOf(name) != "" {
+			steps = append(steps, "etcd on "+name+": "+fixOf(name))
+		}
 	}
 	if len(lost) > 0 {
 		steps = append(steps, "bring back "+strings.Join(lost, ", "))

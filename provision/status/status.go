@@ -113,14 +113,17 @@ type Health struct {
 // EtcdStatus is the health of etcd and its members.
 type EtcdStatus struct {
 	Health
-	Quorum  string       `json:"quorum,omitempty"` // a description of the vote count
-	Leader  string       `json:"leader,omitempty"`
-	Members []EtcdMember `json:"members"`
+	Quorum string `json:"quorum,omitempty"` // a description of the vote count
+	// Agreement says whether the members hold the same data, and which were not compared.
+	Agreement string       `json:"agreement,omitempty"`
+	Leader    string       `json:"leader,omitempty"`
+	Members   []EtcdMember `json:"members"`
 	// Snapshot is the newest snapshot on the masters that were reached, or nil.
 	Snapshot *EtcdSnapshot `json:"snapshot,omitempty"`
 
-	noQuorum, alarmed bool   // both are false if the members could not be listed
-	quota             string // the problem of a database that is full or nearly full, or ""
+	noQuorum, alarmed bool     // both are false if the members could not be listed
+	quota             string   // the problem of a database that is full or nearly full, or ""
+	data              problems // of members that differ, cannot start, or could not be compared
 }
 
 // EtcdSnapshot is a snapshot of etcd that a master keeps.
@@ -151,6 +154,8 @@ type Differences struct {
 	Pending []Pending `json:"pending"`
 	Unseen  int       `json:"unseen,omitempty"` // number of resources that could not be observed
 	Why     string    `json:"why,omitempty"`    // why the comparison failed
+
+	failing map[plan.ID]string // the fixes of the units that `drover apply` would start in vain
 }
 
 // Pending is one change that a plan would make.

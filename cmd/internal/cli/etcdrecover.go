@@ -19,7 +19,7 @@ func etcdRecoverCommand(a *app) *cobra.Command {
 		asks: question{"Recover etcd? What is lost by that cannot be brought back.", "not recovered", "--confirm=NAME"},
 	}
 	c := &cobra.Command{
-		Use:   "recover [--lost NAME…] [--from FILE]",
+		Use:   "recover [--lost NAME…] [--from FILE] [--survivor NAME]",
 		Short: "Make one master the cluster again, after the quorum is lost for good",
 		Long: `recover is for an etcd whose quorum does not come back. If you can bring masters back with
 their disks, do that instead: it loses nothing.
@@ -28,7 +28,11 @@ With --lost, the data of a master that is left, its log included, become a clust
 one. Writes that had not reached that master are lost. With --from, a backup is restored
 on an empty master; the plan names the pods that end because they were made since.
 
-It refuses while etcd has a quorum, and if a lost master answers on any of its ports.
+--survivor alone is for members that hold different data, or of which too many are
+damaged. That master's data stay. A master with other data first saves a snapshot.
+
+It refuses while etcd has a quorum and its members agree, and if a lost master answers
+on any of its ports.
 The load balancers of all hosts drop the other masters first. Revisions move forward, so
 that every client lists anew. The former data are kept on the master. If it is
 interrupted, run it again. Afterwards, empty machines join by drover apply, which also
@@ -39,8 +43,8 @@ stops a lost master that has come back.`,
 			switch {
 			case len(o.Lost) == 0 && len(more) > 0:
 				return usageError("name the masters that are gone after --lost")
-			case len(o.Lost) == 0 && from == "":
-				return usageError("name the masters that are gone with --lost or, if none is left, a backup with --from")
+			case len(o.Lost) == 0 && from == "" && o.Survivor == "":
+				return usageError("name the masters that are gone with --lost or, if none is left, a backup with --from; if members differ, the one to keep with --survivor")
 			case from == "" && len(identities) > 0:
 				return usageError("--identity is the key of a backup: name that with --from")
 			}
@@ -57,7 +61,9 @@ stops a lost master that has come back.`,
 				}
 			}
 			o.Began, run.yes = time.Now(), confirm != ""
-			if err = a.operate(c, cluster, o, run); err == nil {
+			if err = a.operate(c, cluster, o, run); err == nil && len(o.Lost) == 0 && from == "" {
+				a.view.Note("next: `drover status` says how the other masters join again; then take a new backup")
+			} else if err == nil {
 				a.view.Note("next: `drover apply` completes the hosts and lets empty machines join as masters; then take a new backup")
 			}
 			return err

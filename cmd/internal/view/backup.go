@@ -26,6 +26,9 @@ func (v View) Backup(b provision.Backup, format Format) error {
 	row("cluster", "%s, UID %s", b.Cluster, b.UID)
 	row("taken", "%s on %s", b.Taken.Format(time.RFC3339), s.Host)
 	row("snapshot", "revision %d, %s, sha256 %s", s.Revision, listing.Bytes(s.Size), s.SHA256)
+	if s.Doubt != "" {
+		row("warning", "%s", s.Doubt)
+	}
 	c := b.Contents
 	if c == nil {
 		return v.Line(text.String() + "`drover backup verify` shows that your private key opens it.")

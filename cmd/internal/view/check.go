@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,7 +37,7 @@ func (v View) Check(r provision.CheckReport) error {
 		lines = append(lines, "left out: "+why)
 	}
 	lines = append(lines, r.Faults...)
-	lines = append(lines, differing(r.Plan, r.Outlooks())...)
+	lines = append(lines, differing(r.Plan, r.Outlooks(), r.Fixes)...)
 	// Waiting has the lines about pending upgrades, which are always shown.
 	lines = listing.First(lines, maxCheckLines-len(r.Waiting))
 	if pending, all := len(r.Plan.Pending()), len(r.Plan.Changes); pending+len(r.Unreachable)+len(r.Unseen) > 0 {
@@ -77,7 +78,7 @@ func unreachableLines(away map[string]error) (lines []string) {
 
 // differing returns a line per pending change, with its fix. Equal changes on several hosts share a line. Resources
 // that cannot be observed now (plan.Look) are only counted.
-func differing(p plan.Plan, outlooks map[plan.ID]string) []string {
+func differing(p plan.Plan, outlooks, fixes map[plan.ID]string) []string {
 	type same struct {
 		rank  int
 		text  string
@@ -99,7 +100,7 @@ func differing(p plan.Plan, outlooks map[plan.ID]string) []string {
 			text += "; " + outlook
 		}
 		if text = withoutDigests(text); !c.Condition { // apply only waits for a condition; other lines have its cause
-			text = diag.FixInline.Join(text, "`drover apply`")
+			text = diag.FixInline.Join(text, cmp.Or(fixes[c.ID], "`drover apply`"))
 		}
 		one := index[text]
 		if one == nil {

@@ -16,5 +16,8 @@ func (v View) Snapshot(s provision.Snapshot, format Format) error {
 	if s.Copy != "" {
 		text += "\ncopied  " + s.Copy
 	}
+	if s.Doubt != "" {
+		text += "\nwarning " + s.Doubt
+	}
 	return v.Line(text)
 }

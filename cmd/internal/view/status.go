@@ -229,6 +229,9 @@ func summaries(b *strings.Builder, s status.Status) {
 			text += fmt.Sprintf("; %.1f MiB", float64(size)/(1<<20))
 		}
 		rows = append(rows, "etcd\t"+text)
+		if s.Etcd.Agreement != "" {
+			rows = append(rows, "etcd data\t"+brief(s.Etcd.Agreement))
+		}
 	}
 	rows = append(rows, "snapshot\t"+snapshotSummary(s.Etcd.Snapshot))
 	for _, f5 := range s.BGP.BigIPs {

@@ -33,7 +33,7 @@ func New(env loop.Env, s Schedule) loop.Loop {
 		if timer == nil {
 			// With the UID, a cluster never prunes the copies of an earlier one that had its name.
 			schedule := snapshot.Schedule{Every: s.Every, Directory: s.Directory, Cluster: fmt.Sprintf("%s-%.8s", m.Cluster, m.UID), Command: s.Command}
-			schedule.Pack = packCommand(s.Recipients)
+			schedule.Pack, schedule.Compare = packCommand(s.Recipients), snapshot.CompareHere
 			master := local.Service{Host: local.Host(m.Host), Unit: "drover-snapshot.service", Parent: manifests.ControllerUnit, Dir: "/run/" + manifests.ControllerName}
 			timer = snapshot.NewTimer(schedule, master, started)
 		}

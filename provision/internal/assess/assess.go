@@ -70,9 +70,9 @@ func Observation(r Request) (Result, error) {
 			a.Unreachable[h.Name] = why
 		}
 	}
-	if r.Scope.AnyState { // the command works whatever state the cluster is in, so nothing is refused
+	if r.Scope.AnyState { // the command works whatever state the cluster is in, so nothing else is refused
 		a.warnOfCluster()
-		return a.Result, nil
+		return a.Result, refuseWhileDiffering(a.Result)
 	}
 	leaveOutLost(&a.Result)
 	if err := leaveOutUnusable(&a.Result); err != nil {
@@ -80,6 +80,14 @@ func Observation(r Request) (Result, error) {
 	}
 	if err := a.check(r.Renderable); err != nil {
 		return Result{}, err
+	}
+	if !r.Inspect && r.Scope.Recover == nil { // `drover status` ranks these faults itself, and a recovery ends them
+		if err := refuseWhileDiffering(a.Result); err != nil {
+			return Result{}, err
+		}
+		for _, f := range a.EtcdFaults(r.State.Etcd.Agreement) {
+			a.Faults = append(a.Faults, diag.FixInline.Join(f.Text, f.Fix))
+		}
 	}
 	a.warnOfNotReset()
 	warnOfMoves(&a.Result)

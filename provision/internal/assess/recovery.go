@@ -9,6 +9,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/manifests"
 )
 
 // leaveOutLost takes the masters that were lost in a recovery of etcd out of the inventory and the scope. Until empty
@@ -45,7 +46,10 @@ func checkRecovery(a *Result) error {
 		fix := "put an empty machine in its place and run `drover apply`, or, once its disk is wiped, delete it from the inventory"
 		if slices.Contains(r.Returned, name) {
 			fault = fmt.Sprintf("%s was lost in the recovery of %s, and is back with the former etcd's data or keys: it must not run", name, day)
-			fix = fmt.Sprintf("`drover apply` stops it; after `drover reset %s`, which deletes those, it joins by `drover apply`", name)
+			fix = fmt.Sprintf("`drover reset %s` deletes those; then `drover apply` lets it join", strings.Join(r.Returned, " "))
+			if a.State.Probes[name].Units[manifests.EtcdUnit].Enabled == "enabled" {
+				fix = "`drover apply` stops it, and keeps those. Later, " + fix
+			}
 		}
 		if a.Scope.Replaces(name) || a.Scope.Leaves(name) {
 			return diag.WithFix(errors.New(fault), fix)

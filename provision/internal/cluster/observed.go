@@ -49,6 +49,16 @@ func (a *Client) EtcdStatus(ctx context.Context) (etcd.Status, error) {
 	return client.Status(ctx)
 }
 
+// CompareEtcd compares the data of the members that answer in s: see etcd.Client.Compare.
+func CompareEtcd(ctx context.Context, a *Client, s etcd.Status) etcd.Agreement {
+	client, err := a.Etcd()
+	if err != nil {
+		return etcd.Agreement{Err: err}
+	}
+	defer client.Close()
+	return client.Compare(ctx, s)
+}
+
 // EtcdMembers returns etcd's members as listed by the first member that answers. That needs no quorum, so the list
 // may be stale. A member that never started has no name and is left out.
 func (a *Client) EtcdMembers(ctx context.Context) ([]Machine, error) {

@@ -63,6 +63,7 @@ var notes = []struct{ path, on, help string }{
 	{history.Dir, "masters", "the runs that changed the cluster; `drover history` lists them"},
 	{snapshot.Dir, "masters", "snapshots of etcd; a reset keeps them"},
 	{snapshot.BeforeUpgradeDir, "masters", "the snapshot from before the last upgrade"},
+	{snapshot.DroppedDir, "masters", "data that a recovery has dropped"},
 	{versions.RecordPath, "masters", "which versions the last upgrade changed, for `upgrade --back`"},
 	{snapshot.BackupDir, "masters", "the newest backup that the controller has made"},
 	{manifests.EtcdJoinPath, "masters", "how etcd begins; it is there until the master has joined"},

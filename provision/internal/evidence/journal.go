@@ -57,7 +57,10 @@ func (e entry) text() string {
 // explicitly. That covers all automatic restarts, because the latest attempt may not have logged the cause of
 // the failure. Messages of journalctl itself are included. If the invocation ID is missing from the output, all
 // messages are returned.
-func sinceStart(out string) []string {
+func sinceStart(out string) []string { return lastStarts(out, journalEntries) }
+
+// lastStarts is sinceStart for at most so many starts.
+func lastStarts(out string, most int) []string {
 	var entries []entry
 	var starts, said []string
 	// now is the current invocation ID, known whether systemctl printed it, and again the number of automatic
@@ -82,7 +85,7 @@ func sinceStart(out string) []string {
 	if now != "" { // otherwise the unit was not started since the last boot
 		// Drop the current start and its automatic restarts. What remains in starts are the earlier starts.
 		starts = append(slices.DeleteFunc(starts, func(s string) bool { return s == now }), now)
-		starts = starts[:max(0, len(starts)-1-again)]
+		starts = starts[:max(0, len(starts)-min(1+again, most))]
 	}
 	former := func(e entry) bool { return known && slices.Contains(starts, e.start()) }
 	last := -1 // index of the last entry of an earlier start

@@ -20,6 +20,17 @@ const marker = "@@drover-evidence@@ "
 // Unit returns diagnostics for a systemd unit that did not start: the last lines and the errors in its journal
 // since the current start, and other processes that listen on its ports. It takes one SSH round trip.
 func Unit(ctx context.Context, h host.Reader, unit string, ports ...uint16) string {
+	journal, listeners, err := readUnit(ctx, h, unit)
+	if err != nil {
+		return fmt.Sprintf("cannot read the journal of %s: %v", unit, err)
+	}
+	lines := summary(sinceStart(journal))
+	out := portUsers(h.Name(), unit, ports, listeners)
+	return strings.Join(append(out, fmt.Sprintf("the journal of %s on %s:\n%s", unit, h.Name(), strings.Join(lines, "\n"))), "\n")
+}
+
+// readUnit returns the output of readJournal's script, and the host's listening sockets.
+func readUnit(ctx context.Context, h host.Reader, unit string) (entries, sockets string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
 	script := host.Header("evidence") + survey.ListenersScript() +
@@ -32,12 +43,7 @@ func Unit(ctx context.Context, h host.Reader, unit string, ports ...uint16) stri
 	if err == nil {
 		listeners, err = res.Section(marker, "listeners")
 	}
-	if err != nil {
-		return fmt.Sprintf("cannot read the journal of %s: %v", unit, err)
-	}
-	lines := summary(sinceStart(strings.TrimSuffix(journal.Body, "\n"))) // without the empty line before the next marker
-	out := portUsers(h.Name(), unit, ports, listeners.Body)
-	return strings.Join(append(out, fmt.Sprintf("the journal of %s on %s:\n%s", unit, h.Name(), strings.Join(lines, "\n"))), "\n")
+	return strings.TrimSuffix(journal.Body, "\n"), listeners.Body, err // without the empty line before the next marker
 }
 
 // portUsers lists other processes that use the unit's ports.

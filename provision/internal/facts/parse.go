@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -269,9 +270,10 @@ func (s *parser) units(body string) {
 		if kv["Id"] == "" || kv["Id"] == withoutFiles {
 			continue
 		}
+		restarts, _ := strconv.Atoi(cmp.Or(kv["NRestarts"], "0")) // only services have it
 		s.Units[s.intern(kv["Id"])] = Unit{
 			Load: s.intern(kv["LoadState"]), Active: s.intern(kv["ActiveState"]), Sub: s.intern(kv["SubState"]), Enabled: s.intern(kv["UnitFileState"]),
-			Reload: kv["NeedDaemonReload"] == "yes", Fragment: s.intern(kv["FragmentPath"]),
+			Reload: kv["NeedDaemonReload"] == "yes", Fragment: s.intern(kv["FragmentPath"]), Restarted: restarts > 1,
 		}
 	}
 	if enabled {

@@ -198,7 +198,7 @@ func (s Scope) script(before string) script {
 		section("digests", s.digests())
 	}
 	if len(s.Units) > 0 {
-		const show = "systemctl show --property=Id,LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload,FragmentPath,MainPID"
+		const show = "systemctl show --property=Id,LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload,FragmentPath,MainPID,NRestarts"
 		asked := strings.Join(quoted(slices.Concat([]string{withoutFiles}, s.Units, []string{withoutFiles})), " ")
 		section("units", "units=$("+show+" -- "+asked+"\n) || "+silentSystemd+"\nprintf '%s\\n' \"$units\"")
 		section("proxies", proxies)

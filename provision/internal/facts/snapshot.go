@@ -72,4 +72,11 @@ type Unit struct {
 	Reload   bool   // its file has changed since systemd read it
 	Fragment string // path of its file
 	Proxy    bool   // its process has an HTTP proxy variable that it would not get after a restart
+	// Restarted means that systemd has restarted it more than once, since it was last started by a command or the boot.
+	Restarted bool
+}
+
+// Failing reports whether the unit's program has ended by itself, and systemd keeps starting it.
+func (u Unit) Failing() bool {
+	return u.Sub == "auto-restart" || u.Sub == "auto-restart-queued" || u.Sub == "start" && u.Restarted
 }

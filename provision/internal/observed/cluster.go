@@ -36,9 +36,7 @@ func (c *collector) askCluster(ctx context.Context) {
 	}
 	c.askMembers(ctx, access)
 	machineFinder{c}.askMachines(ctx)
-	if c.mastersJoin() || len(c.mastersLeave()) > 0 || c.want.Upgrade != nil || c.want.Defragments || c.want.Recover != nil {
-		c.Etcd.Status, c.Etcd.Members, c.Etcd.Disputed = agreed(ctx, access)
-	}
+	etcdFinder{c}.ask(ctx, access, c.mastersJoin() || len(c.mastersLeave()) > 0 || c.want.Upgrade != nil || c.want.Defragments || c.want.Recover != nil)
 	if len(c.mastersLeave()) > 0 {
 		c.API.Serving = c.serving(ctx)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
@@ -62,6 +63,9 @@ func (c *collector) probeAll(ctx context.Context) {
 			base := always
 			if (c.want.Health || c.want.Upgrade != nil) && isMaster(c.Cluster, h.Name()) {
 				base = always.And(snapshot.Scope())
+			}
+			if (c.want.Recover != nil || len(c.want.Reset)+len(c.want.Leaving) > 0) && isMaster(c.Cluster, h.Name()) {
+				base = base.And(facts.Scope{Units: []string{manifests.EtcdUnit}}) // for Etcd.Broken
 			}
 			snap, err := one(ctx, h.Name(), scopeOf(byHost()[h.Name()], base))
 			if err != nil {

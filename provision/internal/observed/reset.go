@@ -51,7 +51,7 @@ func (c *collector) askOfReset(ctx context.Context, access *cluster.Client) {
 	}
 	isReset := func(h inventory.Host) bool { return slices.Contains(c.want.Reset, h.Name) }
 	if !all && (slices.ContainsFunc(c.Cluster.KubeMasters, isReset) || slices.ContainsFunc(c.want.Reset, c.Etcd.Recovery.LeavesOut)) {
-		c.Etcd.Status, c.Etcd.Members, c.Etcd.Disputed = agreed(ctx, access)
+		etcdFinder{c}.ask(ctx, access, true)
 	}
 }
 

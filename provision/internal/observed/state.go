@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/evidence"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/identity"
@@ -82,13 +83,17 @@ type Kubeconfigs struct {
 }
 
 // Etcd holds the data read from etcd. Status and Members are read only if masters join, or are removed,
-// reset, upgraded or defragmented.
+// reset, upgraded or defragmented, or if one is Broken.
 type Etcd struct {
 	Err     error // set if the members could not be listed
 	Status  etcd.Status
 	Members []etcd.Member // confirmed by a quorum
 	// Disputed says why Members is unknown: no quorum confirmed the list, or it was not requested.
 	Disputed error
+	// Agreement is read with Status, except for a defragmentation.
+	Agreement etcd.Agreement
+	// Broken has the masters whose etcd is known not to start with its data, by name.
+	Broken map[string]evidence.EtcdCause
 	// Recovery is read from the hosts, not from etcd.
 	Recovery Recovery
 	// Full means that etcd raises NOSPACE. It is read only with Request.Health.

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/evidence"
 )
 
 // Diagnosable is a resource that can explain why a change of it failed.
@@ -32,3 +35,20 @@ func Explained(ctx context.Context, r Resource, w Env, err error) error {
 type explainedError struct{ error }
 
 func (e explainedError) Unwrap() error { return e.error }
+
+// knownCause returns a line on why a unit cannot start, with the fix, or "". It stands before the journal, because the
+// end of a run repeats only the first lines of an error.
+func knownCause(ctx context.Context, w Env, h host.Reader, unit string) string {
+	if unit != manifests.EtcdUnit {
+		return ""
+	}
+	cause := evidence.Etcd(ctx, h)
+	if cause == "" {
+		return ""
+	}
+	fix := "another start does not help; `drover status` names the commands that do"
+	if _, err := w.Cluster.EtcdQuorumMembers(ctx); err == nil && cause != evidence.EtcdDiffers {
+		fix = evidence.RejoinFix(h.Name())
+	}
+	return diag.FixInline.Join("etcd cannot start: "+string(cause), fix) + "\n"
+}

@@ -374,5 +374,5 @@ func (u Unit) Evidence(ctx context.Context, w Env) string {
 	if err != nil {
 		return ""
 	}
-	return evidence.Unit(ctx, h, u.Name, u.Ports...)
+	return knownCause(ctx, w, h, u.Name) + evidence.Unit(ctx, h, u.Name, u.Ports...)
 }

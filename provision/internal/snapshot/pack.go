@@ -35,7 +35,7 @@ func backupOf(file string) string {
 // makeBackup has Schedule.Pack write the backup of a snapshot, and then deletes the backup before it.
 func (t *Timer) makeBackup(ctx context.Context, file string) error {
 	_, err := t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: append([]string{
-		"sh", "-c", expanded(packScript), "drover-etcd-snapshot-pack", file, backupOf(file), strconv.Itoa(t.spare),
+		"sh", "-c", expanded(packScript), "drover-etcd-snapshot-pack", file, backupOf(file), strconv.Itoa(t.spare), t.layout.keep(),
 	}, t.schedule.Pack...)})
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		err = errors.New(exit.Stderr)

@@ -4,6 +4,7 @@
 # Snapshots and backups are counted apart.
 # The directory is listed once, so that a listing that fails deletes nothing.
 listed=$(ls -1 -- "$dir") || listed=
+[ "$keep" != all ] || listed='' keep=1
 taken() { printf '%s\n' "$listed" | grep -xE 'etcd-[0-9]{8}T[0-9]{6}\.[0-9]{3}Z\.(db|tar\.age)' | grep -F -e "Z${name##*Z}" | sort; }
 kept=$(
 	echo "$name"

@@ -13,6 +13,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/etcd"
 )
 
 // Dir is where masters keep snapshots.
@@ -35,11 +36,21 @@ type Taken struct {
 	Revision int64  `json:"revision"`
 	Keys     int    `json:"keys"`
 	Version  string `json:"version,omitempty"` // of etcd's storage
+	// Doubt says whose data these are, if etcd's members differed or could not be compared.
+	Doubt string `json:"doubt,omitempty"`
 }
 
-// String returns the snapshot's location, revision and size.
+// Given returns t with the Doubt that follows from a comparison of the members.
+func (t Taken) Given(a etcd.Agreement) Taken {
+	if a.InDoubt() {
+		t.Doubt = fmt.Sprintf("it holds the data of %s, and no older one was pruned: %s", strings.Join(a.SideOf(t.Host), ", "), a)
+	}
+	return t
+}
+
+// String returns the snapshot's location, revision and size, and any doubt.
 func (t Taken) String() string {
-	return fmt.Sprintf("%s:%s: revision %d, %d keys, %d bytes", t.Host, t.Path, t.Revision, t.Keys, t.Size)
+	return strings.TrimSuffix(fmt.Sprintf("%s:%s: revision %d, %d keys, %d bytes; %s", t.Host, t.Path, t.Revision, t.Keys, t.Size, t.Doubt), "; ")
 }
 
 //go:embed snapshot.sh
@@ -74,7 +85,18 @@ const limit = 10 * time.Minute
 
 // layout holds the locations on a master: the directories of the snapshots, of etcd's binaries and of its
 // certificates, etcd's database file, and its client URL.
-type layout struct{ dir, bin, pki, db, endpoint string }
+type layout struct {
+	dir, bin, pki, db, endpoint string
+	keepAll                     bool // nothing is pruned
+}
+
+// keep returns $keep of the scripts.
+func (a layout) keep() string {
+	if a.keepAll {
+		return "all"
+	}
+	return strconv.Itoa(Keep)
+}
 
 func defaultLayout() layout {
 	return layout{
@@ -83,17 +105,21 @@ func defaultLayout() layout {
 	}
 }
 
-// Take takes a snapshot of etcd on a master.
-func Take(ctx context.Context, master host.Writer, now time.Time) (Taken, error) {
-	return take(ctx, master, now, defaultLayout())
+// Take takes a snapshot of etcd on a master. While the members' agreement is in doubt it prunes nothing: an older
+// snapshot may be the last with the right data.
+func Take(ctx context.Context, master host.Writer, now time.Time, members etcd.Agreement) (Taken, error) {
+	a := defaultLayout()
+	a.keepAll = members.InDoubt()
+	t, err := take(ctx, master, now, a)
+	return t.Given(members), err
 }
 
 // TakeOnAny tries the masters in order and returns the first snapshot that is taken. If none is, the error has each
 // master's reason.
-func TakeOnAny(ctx context.Context, masters []host.Writer, now func() time.Time) (Taken, error) {
+func TakeOnAny(ctx context.Context, masters []host.Writer, now func() time.Time, members etcd.Agreement) (Taken, error) {
 	errs := []error{errors.New("no master could take a snapshot of etcd (`drover status` shows etcd, `drover facts` the free room on disks)")}
 	for _, master := range masters {
-		t, err := Take(ctx, master, now())
+		t, err := Take(ctx, master, now(), members)
 		if err == nil {
 			return t, nil
 		}
@@ -109,7 +135,7 @@ func TakeOnAny(ctx context.Context, masters []host.Writer, now func() time.Time)
 func take(ctx context.Context, master Runner, now time.Time, a layout, more ...string) (Taken, error) {
 	name := now.UTC().Format(nameLayout)
 	res, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: append([]string{
-		"sh", "-c", expanded(takeScript), "drover-etcd-snapshot", a.dir, name, strconv.Itoa(Keep), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint,
+		"sh", "-c", expanded(takeScript), "drover-etcd-snapshot", a.dir, name, a.keep(), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint,
 	}, more...)})
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		return Taken{}, fmt.Errorf("%s: no snapshot of etcd was taken: %s", master.Name(), strings.TrimSpace(exit.Stderr))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/etcd"
 )
 
 //go:embed deliver.sh
@@ -39,6 +40,8 @@ type Schedule struct {
 	// Pack, if set, is a program and its arguments. It gets the path of a snapshot, and that of a backup to make of it.
 	// Directory and Command then get the backup, and never the snapshot.
 	Pack []string
+	// Compare, if set, compares etcd's members, once for each snapshot. While they are in doubt, nothing is pruned.
+	Compare func(context.Context) etcd.Agreement
 }
 
 // Timer takes snapshots on the master that this process runs on. It is not safe for concurrent use.
@@ -47,7 +50,8 @@ type Timer struct {
 	master   Runner
 	layout   layout
 	started  time.Time
-	spare    int // percent of a disk
+	spare    int    // percent of a disk
+	compared string // the snapshot for which layout.keepAll was set
 	take     attempt
 	pack     attempt
 	copy     attempt
@@ -83,8 +87,10 @@ func (t *Timer) Tick(ctx context.Context, now time.Time) (*Taken, error) {
 	if !now.Before(due) {
 		next := now.UTC().Format(nameLayout)
 		errs = append(errs, t.take.try(next, now, func() error {
+			members := t.compare(ctx, next)
 			s, err := take(ctx, t.master, now, t.layout, ".timer-", strconv.Itoa(t.spare))
 			if err == nil {
+				s = s.Given(members)
 				taken, name, at = &s, next, now
 			}
 			return err
@@ -92,6 +98,9 @@ func (t *Timer) Tick(ctx context.Context, now time.Time) (*Taken, error) {
 	}
 	if at.Before(t.started) { // none; or it may be stale, or of a cluster that was reset
 		return taken, errors.Join(errs...)
+	}
+	if t.compared < name { // a drover run has taken it
+		t.compare(ctx, name)
 	}
 	file := path.Join(t.layout.dir, name)
 	if len(t.schedule.Pack) > 0 {
@@ -107,6 +116,15 @@ func (t *Timer) Tick(ctx context.Context, now time.Time) (*Taken, error) {
 		errs = append(errs, t.command.try(name, now, func() error { return t.handToCommand(ctx, file) }))
 	}
 	return taken, errors.Join(errs...)
+}
+
+// compare decides whether the snapshot name, its backup and its copy may push out older ones.
+func (t *Timer) compare(ctx context.Context, name string) (members etcd.Agreement) {
+	if t.schedule.Compare != nil {
+		members = t.schedule.Compare(ctx)
+	}
+	t.compared, t.layout.keepAll = name, members.InDoubt()
+	return members
 }
 
 // FailedAt reports whether the Tick of that time tried to take a snapshot, and failed.
@@ -143,7 +161,7 @@ func (t *Timer) newest(now time.Time) (name string, at time.Time, err error) {
 func (t *Timer) copyToDirectory(ctx context.Context, file string) error {
 	_, err := t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: []string{
 		"sh", "-c", expanded(deliverScript), "drover-etcd-snapshot-deliver", file, t.schedule.Directory, t.schedule.Cluster,
-		strconv.Itoa(Keep), strconv.Itoa(KeepDays), t.layout.db, strconv.Itoa(t.spare), t.master.Name(),
+		t.layout.keep(), strconv.Itoa(KeepDays), t.layout.db, strconv.Itoa(t.spare), t.master.Name(),
 	}})
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		err = errors.New(exit.Stderr)

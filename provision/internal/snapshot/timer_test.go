@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/local"
 )
 
@@ -83,5 +85,33 @@ func TestTimer(t *testing.T) {
 	tick(20*time.Hour, false, "a snapshot that leaves etcd some")
 	if now, _ := os.ReadFile(handed); string(now) != string(before) {
 		t.Errorf("handed over were %q, and now %q", before, now)
+	}
+}
+
+func TestNothingIsPrunedWhileMembersDiffer(t *testing.T) {
+	a, _ := begin(t)
+	a.ctl(t, "put", "k", "v")
+	top := t.TempDir()
+	members := etcd.Agreement{Sides: []etcd.Side{{Members: []string{"m1", "m3"}}, {Members: []string{"m2"}}}}
+	timer := NewTimer(Schedule{Every: time.Minute, Directory: top, Cluster: "c", Compare: func(context.Context) etcd.Agreement { return members }}, local.Host("m1"), noon)
+	timer.layout, timer.spare = a, 0
+	for n := 1; n <= Keep+3; n++ {
+		want := n
+		if n == Keep+3 {
+			members, want = a.compare(t.Context()), Keep+1
+		}
+		taken, err := timer.Tick(t.Context(), noon.Add(time.Duration(n)*time.Minute))
+		if err != nil || strings.Contains(taken.String(), "it holds the data of m1, m3") != (want == n) {
+			t.Fatal(taken, err)
+		}
+		if held, copies := a.held(t), (layout{dir: top + "/c"}).held(t); len(held) != want || len(copies) != want {
+			t.Fatalf("after %d, kept are %v and %v", n, held, copies)
+		}
+	}
+	a.dir += "/dropped"
+	for n, serves := range []bool{false, true} {
+		if _, err := keepDropped(t.Context(), local.Host("m1"), noon.AddDate(0, 0, n), serves, a); err != nil || len(a.held(t)) != n+1 {
+			t.Error(err, a.held(t))
+		}
 	}
 }

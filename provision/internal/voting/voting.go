@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
@@ -41,28 +42,29 @@ func Snapshot(before string, now func() time.Time, but func(etcd.Member) bool, n
 	})
 }
 
-// take takes a snapshot of etcd on one of the masters. Masters without a connection are skipped.
+// take takes a snapshot of etcd on one of the masters. Masters without a connection are skipped. It fails if the
+// members differ, which stops the change that would follow.
 func take(ctx context.Context, access *cluster.Client, reached func(string) (host.Writer, error), now func() time.Time, but func(etcd.Member) bool) (snapshot.Taken, error) {
-	masters, err := voters(ctx, access, but)
+	s, err := access.EtcdStatus(ctx)
 	if err != nil {
 		return snapshot.Taken{}, err
 	}
+	members := cluster.CompareEtcd(ctx, access, s)
+	if members.Differs() {
+		return snapshot.Taken{}, diag.WithFix(errors.New(members.String()), "`drover status` says how to keep one side")
+	}
 	var connected []host.Writer
-	for _, name := range masters {
+	for _, name := range voters(s, but) {
 		if master, err := reached(name); err == nil {
 			connected = append(connected, master)
 		}
 	}
-	return snapshot.TakeOnAny(ctx, connected, now)
+	return snapshot.TakeOnAny(ctx, connected, now, members)
 }
 
 // voters returns the masters whose etcd member votes and answers, except those for which "but" returns true. The
 // leader comes last, because it has the most work.
-func voters(ctx context.Context, access *cluster.Client, but func(etcd.Member) bool) ([]string, error) {
-	s, err := access.EtcdStatus(ctx)
-	if err != nil {
-		return nil, err
-	}
+func voters(s etcd.Status, but func(etcd.Member) bool) []string {
 	var names, last []string
 	for _, m := range s.Members {
 		switch {
@@ -73,7 +75,7 @@ func voters(ctx context.Context, access *cluster.Client, but func(etcd.Member) b
 			names = append(names, m.Name)
 		}
 	}
-	return append(names, last...), nil
+	return append(names, last...)
 }
 
 // Removal describes the removal of an etcd member. Its methods return the steps.

@@ -138,6 +138,7 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	r.warn()
 
 	begun := r.begun()
+	begun.Needs = saveDropped(r)
 	fenced, err := r.fence(begun.ID)
 	if err != nil {
 		return r.p, err

@@ -26,7 +26,8 @@ func (r *recovering) hasQuorum() bool {
 func (r *recovering) isDone() bool {
 	latest := r.seen.Latest
 	other := func(name string) bool { _, lost := latest.Lost[name]; return !lost }
-	return latest.Number > 0 && !latest.Unfinished && latest.From == r.source() && !slices.ContainsFunc(r.Lost, other) && r.hasQuorum()
+	return latest.Number > 0 && !latest.Unfinished && latest.From == r.source() && !slices.ContainsFunc(r.Lost, other) &&
+		(r.Survivor == "" || r.Survivor == latest.Survivor) && r.hasQuorum() && !dropsSide(r)
 }
 
 // check finds the survivor, and returns the first reason not to recover.
@@ -59,9 +60,10 @@ func (r *recovering) check() error {
 	return nil
 }
 
-// checkLost refuses unless the quorum is gone, and all masters that were not reached are named and silent.
+// checkLost refuses unless the quorum is gone or members differ, and all masters that were not reached are named
+// and silent.
 func (r *recovering) checkLost() error {
-	if r.hasQuorum() {
+	if r.hasQuorum() && !dropsSide(r) {
 		return diag.WithFix(fmt.Errorf("etcd has its quorum (%s), so there is nothing to recover", r.in.Observed.Etcd.Status.Quorum()),
 			"`drover node remove NAME --unreachable` removes a master that is gone, and `drover node replace NAME` replaces it")
 	}
@@ -100,9 +102,13 @@ func (r *recovering) findSurvivor() (string, error) {
 	if r.goesOn {
 		return r.seen.Latest.Survivor, nil
 	}
+	if dropsSide(r) {
+		return r.Survivor, checkSide(r.in.Observed.Etcd.Agreement, r.Survivor)
+	}
 	status, left := r.in.Observed.Etcd.Status, r.withData()
 	left = slices.DeleteFunc(left, func(name string) bool { // a learner may lack most of the data
-		return slices.ContainsFunc(status.Members, func(m etcd.MemberStatus) bool { return m.Name == name && m.Learner })
+		return r.in.Observed.Etcd.Broken[name].DataLost() ||
+			slices.ContainsFunc(status.Members, func(m etcd.MemberStatus) bool { return m.Name == name && m.Learner })
 	})
 	voters := status.Quorum().Voters
 	if voters == 0 { // no member answers

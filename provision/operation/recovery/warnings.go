@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/snapshot"
 	"github.com/droverctl/drover/provision/internal/versions"
 	"github.com/droverctl/drover/provision/listing"
 )
@@ -20,6 +21,10 @@ const mostNamed = 10
 
 // warn says what is lost, and what the operator has to do by hand.
 func (r *recovering) warn() {
+	if dropsSide(r) {
+		r.warnf("%s. The cluster loses what only %s had, such as pods: those data are saved in %s there",
+			r.in.Observed.Etcd.Agreement, strings.Join(dropped(r), ", "), snapshot.DroppedDir)
+	}
 	if r.From == nil {
 		r.warnf("%s becomes the only member of etcd. Writes that had not reached it are lost, also if they were acknowledged: "+
 			"those of the last second before the loss or, if it was cut off or down earlier, all since then", r.survivor.Name)

@@ -102,7 +102,7 @@ func (u *upgrading) snapshot(name string, keep bool) []resource.Resource {
 		if err != nil {
 			return err
 		}
-		taken, err := snapshot.Take(ctx, h, u.in.Desired.Now())
+		taken, err := snapshot.Take(ctx, h, u.in.Desired.Now(), u.in.Observed.Etcd.Agreement)
 		if err != nil || !keep {
 			return err
 		}

@@ -1,0 +1,98 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/etcd"
+	"github.com/droverctl/drover/provision/internal/evidence"
+	"github.com/droverctl/drover/provision/internal/identity"
+)
+
+// This file says what to do about etcd's members that differ, or cannot start.
+//
+// A side is dropped by a recovery, never by removing its members. A member that joins gets the data of the leader, which
+// may be on either side. And clients remember what the dropped side has told them, until the revisions jump.
+
+// EtcdFault is a fault of etcd's data that `drover apply` cannot mend.
+type EtcdFault struct {
+	Text, Fix string
+	// Recovers means that only a recovery ends it.
+	Recovers bool
+}
+
+// EtcdFaults returns the difference that a comparison has found, if any, and then the members that cannot start.
+func (r Result) EtcdFaults(a etcd.Agreement) (faults []EtcdFault) {
+	if a.Differs() {
+		faults = append(faults, EtcdFault{a.String(), r.sideFix(a), true})
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.State.Etcd.Broken)) {
+		if !r.Refusals.Concern(name) && !r.Scope.Leaves(name) {
+			faults = append(faults, r.brokenMember(name))
+		}
+	}
+	return faults
+}
+
+// sideFix has one command for each side. The recovery says what follows it.
+func (r Result) sideFix(a etcd.Agreement) string {
+	var commands []string
+	for _, side := range a.Sides {
+		reached := slices.IndexFunc(side.Members, func(name string) bool { return identity.HasEtcdData(r.State.Probes[name]) })
+		commands = append(commands, "`drover etcd recover --survivor "+side.Members[max(reached, 0)]+"`")
+	}
+	return r.afterAllAreBack("restart no master, and choose whose data stay (see `drover help etcd`): " + strings.Join(commands, " or "))
+}
+
+// afterAllAreBack adds to the advice of a recovery what it needs if masters are unreachable.
+func (r Result) afterAllAreBack(fix string) string {
+	away := slices.DeleteFunc(inventory.Names(r.Cluster.KubeMasters), func(name string) bool { return r.Unreachable[name] == nil })
+	if len(away) == 0 {
+		return fix
+	}
+	return fmt.Sprintf("bring back %s first or, if gone for good, add --lost %s to the command; %s", strings.Join(away, ", "), strings.Join(away, " "), fix)
+}
+
+// brokenMember returns the fault of a master in State.Etcd.Broken.
+func (r Result) brokenMember(name string) EtcdFault {
+	e := r.State.Etcd
+	f := EtcdFault{Text: fmt.Sprintf("%s: etcd cannot start: %s", name, e.Broken[name])}
+	sound := slices.DeleteFunc(inventory.Names(r.Cluster.KubeMasters), func(name string) bool {
+		return e.Broken[name].DataLost() || r.Unreachable[name] == nil && !identity.HasEtcdData(r.State.Probes[name])
+	})
+	switch voters := cmp.Or(e.Status.Quorum().Voters, len(r.Cluster.KubeMasters)); {
+	case e.Agreement.Differs():
+		f.Fix = r.sideFix(e.Agreement)
+	case e.Disputed == nil:
+		f.Fix = evidence.RejoinFix(name)
+	case 2*len(sound) > voters:
+		f.Fix = "bring back the other members of etcd first; `drover status` then names the commands for this one"
+	case len(sound) == 0:
+		f.Recovers, f.Fix = true, "no master has usable data: `drover etcd recover --from FILE --identity KEY --survivor "+name+"` restores a backup"
+	default:
+		index := map[string]uint64{}
+		for _, m := range e.Status.Members {
+			index[m.Name] = m.RaftIndex
+		}
+		newest := slices.MaxFunc(sound, func(a, b string) int { return cmp.Compare(index[a], index[b]) })
+		f.Recovers, f.Fix = true, r.afterAllAreBack("too few members are left for a quorum: `drover etcd recover --survivor "+newest+"` goes on with that master's data")
+	}
+	return f
+}
+
+// refuseWhileDiffering refuses to add, remove or upgrade members of etcd while they hold different data.
+func refuseWhileDiffering(r Result) error {
+	e := r.State.Etcd
+	goes := func(m etcd.MemberStatus) bool {
+		return r.Scope.Leaves(m.Name) || slices.Contains(r.Scope.Reset, m.Name)
+	}
+	if !e.Agreement.Differs() || len(r.Joining) == 0 && r.Scope.Upgrade == nil && !slices.ContainsFunc(e.Status.Members, goes) {
+		return nil
+	}
+	return diag.WithFix(fmt.Errorf("no master joins, leaves or is upgraded while %s", e.Agreement), r.sideFix(e.Agreement))
+}
