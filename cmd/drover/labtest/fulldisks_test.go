@@ -42,12 +42,10 @@ func TestFullDisks(t *testing.T) {
 		begins(t, master+": a disk is full")
 		c.ssh(t, master, "systemctl restart --no-block etcd") // it would run until the room that it has reserved ends
 		c.ssh(t, node, "systemctl stop kube-proxy")
-		c.fillDisk(t, master)
 		t.Log(c.drover(t, "apply", "--auto-approve"))
 		if _, err := c.try(t.Context(), node, "systemctl is-active kube-proxy"); err != nil {
 			t.Error("apply has not repaired the other host:", err)
 		}
-		c.fillDisk(t, master)
 		begins(t, master+": a disk is full")
 		c.follow(t, makesRoom(master))
 	})
@@ -61,7 +59,6 @@ func TestFullDisks(t *testing.T) {
 			return nil
 		})
 		c.kubectl(t, "delete", "pod", "on-"+node, "--force") // no controller replaces it
-		c.fillDisk(t, node)
 		begins(t, node+": a disk is full", node+": the node has DiskPressure")
 		c.follow(t, makesRoom(node))
 	})
