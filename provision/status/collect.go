@@ -237,11 +237,11 @@ func (o *Observation) etcdStatus(ctx context.Context) EtcdStatus {
 	}
 	status, err := o.askEtcd(ctx)
 	if err != nil {
-		out.Text, out.data = err.Error(), o.etcdDataProblems(etcd.Agreement{})
+		out.Text, out.data = err.Error(), etcdDataProblems(o, etcd.Agreement{})
 		return out
 	}
-	agreement := o.compareEtcd(ctx, status)
-	out.Agreement, out.data = agreement.String(), o.etcdDataProblems(agreement)
+	agreement := compareEtcd(ctx, o, status)
+	out.Agreement, out.data = agreement.String(), etcdDataProblems(o, agreement)
 	out.Health = Health{OK: true, Text: "healthy"}
 	if err := status.Err(); err != nil {
 		out.Health = Health{Text: err.Error()}

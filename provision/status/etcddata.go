@@ -12,7 +12,7 @@ import (
 const membersDiffer = "its members hold different data"
 
 // compareEtcd compares the members' data, unless the observation has done so for a member that cannot start.
-func (o *Observation) compareEtcd(ctx context.Context, s etcd.Status) etcd.Agreement {
+func compareEtcd(ctx context.Context, o *Observation, s etcd.Status) etcd.Agreement {
 	if len(o.State.Etcd.Broken) > 0 {
 		return o.State.Etcd.Agreement
 	}
@@ -22,7 +22,7 @@ func (o *Observation) compareEtcd(ctx context.Context, s etcd.Status) etcd.Agree
 }
 
 // etcdDataProblems returns the problems of members that differ, cannot start, or could not be compared.
-func (o *Observation) etcdDataProblems(a etcd.Agreement) (ps problems) {
+func etcdDataProblems(o *Observation, a etcd.Agreement) (ps problems) {
 	for _, f := range o.EtcdFaults(a) {
 		rank := harmMember
 		if f.Recovers {

@@ -156,7 +156,7 @@ esac
 		t.Error("a look did something")
 	}
 	run("stop")
-	if did, err := os.ReadFile(log); err != nil || string(did) != "stop up mute\n" {
+	if did, err := os.ReadFile(log); err != nil || string(did) != "stop down\nstop up mute\n" { // the start of "down" may wait for "up"
 		t.Errorf("%q, %v", did, err)
 	}
 }
