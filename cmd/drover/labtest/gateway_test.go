@@ -3,6 +3,7 @@ package labtest
 import (
 	"errors"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ func TestNodeBehindAGateway(t *testing.T) {
 	far := c.behindGateway(t, newcomer)
 	gateway := "the gateway " + strings.Fields(c.ssh(t, newcomer, "ip route show default"))[2]
 	c.bootstrap(t)
+	c.proofNeedsNoDNS(t)
 	c.Nodes++
 	c.listAt(t, newcomer, far)
 	const add = "node add --auto-approve " + newcomer
@@ -57,6 +59,25 @@ func TestNodeBehindAGateway(t *testing.T) {
 	c.set(t, c.shape)
 	c.tells(t, "preflight", 0, gateway)
 	c.tells(t, "check", 0)
+}
+
+// proofNeedsNoDNS has the only node join anew, while CoreDNS and Calico's controllers can run nowhere else.
+func (c *cluster) proofNeedsNoDNS(t *testing.T) {
+	t.Helper()
+	c.kubectl(t, "cordon", "kube-master-1")
+	c.tells(t, "reset kube-node-1 --with-workloads --confirm "+c.Name, 0)
+	c.kubectl(t, "delete", "pods", "-n", "kube-system", "-l", "k8s-app in (kube-dns,calico-kube-controllers)", "--force")
+	run := labkit.Start(t, "env", "DROVER_INVENTORY="+c.path(), os.Getenv("DROVER"), "apply", "--auto-approve")
+	labkit.Await(t, 3*time.Minute, "the proof to pass", func() error {
+		if out := run.Stdout.String() + run.Stderr.String(); !regexp.MustCompile(`block:kube-node-1 +(created|updated)`).MatchString(out) {
+			return errors.New(out)
+		}
+		return nil
+	})
+	c.kubectl(t, "uncordon", "kube-master-1")
+	if <-run.Ended; run.Result().Code != 0 {
+		t.Fatal(run.Result())
+	}
 }
 
 // oneWayIsNoProof gives the gateway only the route to the newcomer's pods. The command has to wait for the way back.
