@@ -7,17 +7,21 @@ import (
 	"github.com/droverctl/drover/provision/internal/kube"
 )
 
+// isHeld reports whether a node is known to have kube.HoldTaint.
+func (o *Observation) isHeld(ctx context.Context, name string) (held bool) {
+	if api := o.State.API.Snapshot; api != nil {
+		_, held, _ = api.Unverified(ctx, name) // a snapshot has the Nodes already
+	}
+	return held
+}
+
 // markHeld sets Node.Held of the hosts, and returns a problem for each such node that is Ready. One that is not has a
 // more basic problem. Only the first few are asked for a gateway, as many share one.
 func (o *Observation) markHeld(ctx context.Context, hosts []HostStatus) (ps problems) {
 	const held = "%s: it is held by the taint " + kube.HoldTaint + " and takes no pods, because its pod network has not passed its test"
-	api := o.State.API.Snapshot
-	if api == nil {
-		return nil
-	}
 	for i := range hosts {
 		h := &hosts[i]
-		_, h.Node.Held, _ = api.Unverified(ctx, h.Name) // a snapshot has the Nodes already
+		h.Node.Held = o.isHeld(ctx, h.Name)
 		if !h.Node.Held || !h.Node.Ready || h.Unreachable != "" {
 			continue
 		}
@@ -29,7 +33,7 @@ func (o *Observation) markHeld(ctx context.Context, hosts []HostStatus) (ps prob
 			ps.add(harmLater, "`drover apply` tests it again, and says what fails", held, h.Name)
 			continue
 		}
-		blocks, _ := api.Blocks(ctx) // they are only an example
+		blocks, _ := o.State.API.Snapshot.Blocks(ctx) // they are only an example
 		ps.add(harmHost, gateway.Fix(blocks.Announced(h.Name)), held+": %s", h.Name, gateway.Cause())
 	}
 	return ps

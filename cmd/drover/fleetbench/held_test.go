@@ -20,7 +20,9 @@ func tainted(t *testing.T, f *fleettest.Fleet, want int) {
 // A new node is held from the making of its Node. Only its proof ends that.
 func TestNewNodeIsHeld(t *testing.T) {
 	t.Parallel()
-	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
+	f := fleettest.New(t, drover, fleettest.Config{Masters: 1, Nodes: 1})
+	f.AddBigIP("f5-a", "10.90.9.5")
+	said(t, f, 0, "apply", "--auto-approve")
 	tainted(t, f, 0)
 	f.Add(1)
 	apply := []string{"apply", "--auto-approve", "--lock-wait", "1m"}
@@ -32,6 +34,7 @@ func TestNewNodeIsHeld(t *testing.T) {
 	f.Run(fleettest.Pod{Namespace: "web", Name: "web-a", Node: "kube-node-1", Set: "web"})
 	says(t, said(t, f, 1, "node", "remove", "kube-node-1", "--auto-approve"), "would find no room: web/web-a")
 	says(t, said(t, f, 2, "status"), "Ready, HELD", "kube-node-2: it is held", "`drover apply` tests it again")
+	said(t, f, 0, "bgp", "status") // no Service route is expected of it
 	f.Host("kube-node-2").PutBehindGateway()
 	says(t, said(t, f, 2, "status"), "the gateway 10.64.0.254", "such as 10.128.0.128/26 to 10.64.1.2")
 	said(t, f, 0, apply...)

@@ -41,6 +41,7 @@ func ParseRoutes(text string) ([]Route, error) {
 		case at == nil: // more lines of the legend
 			continue
 		}
+		at.Far = at.Far || strings.Contains(line, "(recursive via ")
 		for _, m := range viaHop.FindAllStringSubmatch(parentheses.ReplaceAllString(line, ""), -1) {
 			hop, err := netip.ParseAddr(m[1])
 			if err != nil {

@@ -40,6 +40,7 @@ func (s Session) Up() bool { return s.State == Established }
 type Route struct {
 	Prefix   netip.Prefix
 	NextHops []netip.Addr
+	Far      bool // the BIG-IP reaches a next hop through a gateway
 }
 
 // imishError returns the error that imish, the BIG-IP's routing shell, printed instead of a table, if any.

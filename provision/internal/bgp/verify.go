@@ -43,7 +43,7 @@ func Verify(want Peering, sessions []Session, routes []Route) []Finding {
 	}
 	for _, r := range routes {
 		have := v.route[r.Prefix]
-		v.route[r.Prefix] = Route{r.Prefix, append(have.NextHops, r.NextHops...)}
+		v.route[r.Prefix] = Route{r.Prefix, append(have.NextHops, r.NextHops...), have.Far || r.Far}
 	}
 	v.sessions(sessions)
 	v.blocks()
@@ -107,14 +107,20 @@ func (v *verifier) blocks() {
 }
 
 // services checks that the service network is routed via all workers, up to the BIG-IP's limit of maxPaths.
+// BGP uses only paths of equal cost, so workers behind a gateway are not expected beside those on the BIG-IP's network.
 func (v *verifier) services() {
 	cidr := v.want.ServiceCIDR
-	able := 0
+	near, far := 0, 0
 	for _, n := range v.want.required() {
-		if n.Services {
-			able++
+		switch {
+		case !n.Services:
+		case slices.ContainsFunc(n.Blocks, func(b netip.Prefix) bool { return v.route[b].Far }):
+			far++
+		default:
+			near++
 		}
 	}
+	able := cmp.Or(near, far)
 	r := v.route[cidr]
 	hops := v.announcers(r)
 	switch {

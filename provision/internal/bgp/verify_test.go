@@ -16,11 +16,11 @@ func healthy() ([]Session, []Route) {
 		{Peer: addr("10.90.0.22"), State: Established},
 	}
 	routes := []Route{
-		{prefix("0.0.0.0/0"), []netip.Addr{addr("10.90.0.1")}},
-		{prefix("10.100.0.0/26"), []netip.Addr{addr("10.90.0.21")}},
-		{prefix("10.100.0.64/26"), []netip.Addr{addr("10.90.0.22")}},
-		{prefix("10.101.0.0/16"), []netip.Addr{addr("10.90.0.22"), addr("10.90.0.21")}},
-		{prefix("10.101.3.4/32"), []netip.Addr{addr("10.90.0.22")}},
+		{Prefix: prefix("0.0.0.0/0"), NextHops: []netip.Addr{addr("10.90.0.1")}},
+		{Prefix: prefix("10.100.0.0/26"), NextHops: []netip.Addr{addr("10.90.0.21")}},
+		{Prefix: prefix("10.100.0.64/26"), NextHops: []netip.Addr{addr("10.90.0.22")}},
+		{Prefix: prefix("10.101.0.0/16"), NextHops: []netip.Addr{addr("10.90.0.22"), addr("10.90.0.21")}},
+		{Prefix: prefix("10.101.3.4/32"), NextHops: []netip.Addr{addr("10.90.0.22")}},
 	}
 	return sessions, routes
 }
@@ -65,7 +65,7 @@ func TestVerify(t *testing.T) {
 		"several paths": {func(w *world) { w.routes[1].NextHops = hop("10.90.0.21", "10.90.0.22") }, []string{
 			"wrong-nexthop kube-node-1 10.100.0.0/26: 10.100.0.0/26 goes by way of 10.90.0.21 and 10.90.0.22, want 10.90.0.21 alone"}},
 		"several rows": {func(w *world) {
-			w.routes = append(w.routes, Route{prefix("10.100.0.0/26"), hop("10.90.0.22")})
+			w.routes = append(w.routes, Route{Prefix: prefix("10.100.0.0/26"), NextHops: hop("10.90.0.22")})
 		}, []string{
 			"wrong-nexthop kube-node-1 10.100.0.0/26: 10.100.0.0/26 goes by way of 10.90.0.21 and 10.90.0.22, want 10.90.0.21 alone"}},
 		"master's block": {func(w *world) { w.want.Neighbors[2].Blocks = []netip.Prefix{prefix("10.100.0.128/26")} }, []string{
@@ -91,8 +91,8 @@ func TestVerify(t *testing.T) {
 		}, []string{"session-down kube-node-2: the session with 10.90.0.22 is down: Active"}},
 		"masters alone": {func(w *world) { w.want.Neighbors, w.routes = w.want.Neighbors[2:], nil }, nil},
 		"a host that is gone": {func(w *world) {
-			w.routes = append(w.routes, Route{prefix("10.100.9.0/26"), hop("10.90.0.29")}, Route{prefix("10.100.0.7/32"), nil})
-			w.routes = append(w.routes, Route{prefix("10.100.0.0/16"), hop("10.90.0.21")}) // a host's black hole for the rest
+			w.routes = append(w.routes, Route{Prefix: prefix("10.100.9.0/26"), NextHops: hop("10.90.0.29")}, Route{Prefix: prefix("10.100.0.7/32")})
+			w.routes = append(w.routes, Route{Prefix: prefix("10.100.0.0/16"), NextHops: hop("10.90.0.21")}) // a host's black hole for the rest
 		}, []string{
 			"stray 10.100.0.7/32: 10.100.0.7/32 goes by way of no host, but no host has this block",
 			"stray 10.100.9.0/26: 10.100.9.0/26 goes by way of 10.90.0.29, but no host has this block"}},
@@ -129,7 +129,7 @@ func TestFewPathsEndsAtWhatABigIPHas(t *testing.T) {
 		b := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 100, byte(i), 0}), 26)
 		p.Neighbors = append(p.Neighbors, Neighbor{Name: "n", Address: host(i), Services: true, Blocks: []netip.Prefix{b}})
 		sessions = append(sessions, Session{Peer: host(i), State: Established})
-		routes = append(routes, Route{b, []netip.Addr{host(i)}})
+		routes = append(routes, Route{Prefix: b, NextHops: []netip.Addr{host(i)}})
 		if i <= maxPaths {
 			r.NextHops = append(r.NextHops, host(i))
 		}
@@ -140,5 +140,17 @@ func TestFewPathsEndsAtWhatABigIPHas(t *testing.T) {
 	r.NextHops = r.NextHops[1:]
 	if got := Verify(p, sessions, append(routes, r)); len(got) != 1 || got[0].Kind != FewPaths {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestFarNodeNeedNotCarryServices(t *testing.T) {
+	const far = " (recursive via 10.90.0.1, external)"
+	sessions, _ := healthy()
+	for ways, want := range map[[2]string]int{{"", ""}: 1, {"", far}: 0, {far, far}: 1} {
+		routes, err := ParseRoutes("B 10.100.0.0/26 [200/0] via 10.90.0.21" + ways[0] + "\nB 10.100.0.64/26 [200/0] via 10.90.0.22" + ways[1] +
+			"\nB 10.101.0.0/16 [200/0] via 10.90.0.21" + ways[0])
+		if got := Verify(testPeering(), sessions, routes); err != nil || len(got) != want {
+			t.Errorf("%q: %+v, %v", ways, got, err)
+		}
 	}
 }

@@ -25,6 +25,9 @@ type hop struct {
 	Connected bool   `json:"directlyConnected"`
 	Blackhole bool   `json:"blackhole"`
 	FIB       bool   `json:"fib"` // installed in the kernel's forwarding table
+	// A Recursive hop is behind a gateway. It is not installed itself; the gateways follow it, as its Resolvers.
+	Recursive bool `json:"recursive"`
+	Resolver  bool `json:"resolver"`
 }
 
 const routeCodes = `Codes: K - kernel, C - connected, S - static, R - RIP, B - BGP
@@ -92,17 +95,21 @@ func (r route) code() string {
 func (r route) row() string {
 	var b strings.Builder
 	lead := fmt.Sprintf("%-8s%s", r.code(), r.Prefix)
+	var far string // the last recursive hop
 	for _, h := range r.Nexthops {
-		if !h.FIB {
+		if h.Recursive {
+			far = h.IP
+		}
+		if h.Recursive || !h.FIB && !h.Resolver { // a gateway that several hops share is installed once
 			continue
 		}
-		b.WriteString(lead + " " + r.via(h) + "\n")
+		b.WriteString(lead + " " + r.via(h, far) + "\n")
 		lead = strings.Repeat(" ", len(lead))
 	}
 	return b.String()
 }
 
-func (r route) via(h hop) string {
+func (r route) via(h hop, far string) string {
 	switch {
 	case h.Connected && r.Protocol == "connected":
 		return "is directly connected, " + h.Interface
@@ -112,6 +119,9 @@ func (r route) via(h hop) string {
 	target := h.Interface
 	if h.IP != "" {
 		target = h.IP + ", " + h.Interface
+	}
+	if h.Resolver {
+		target = fmt.Sprintf("%s (recursive via %s)", far, target)
 	}
 	s := fmt.Sprintf("[%d/%d] via %s", r.Distance, r.Metric, target)
 	if r.Protocol == "bgp" {
