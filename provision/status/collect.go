@@ -88,7 +88,7 @@ func (o *Observation) Status(ctx context.Context) Status {
 	if out.API.OK {
 		unknown = append(unknown, notePressures(ctx, o.State.API.Snapshot, out.Hosts)...)
 	}
-	out.running, out.Unasked = slices.Concat(o.runningProblems(), unserved, o.markHeld(ctx, out.Hosts), unknown), unasked
+	out.running, out.Unasked = slices.Concat(o.runningProblems(), unserved, markHeld(ctx, o, out.Hosts), unknown), unasked
 	out.Problems = append(o.copyProblems(), out.findProblems()...).lines()
 	return out
 }

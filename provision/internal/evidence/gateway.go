@@ -47,6 +47,6 @@ func (g Gateway) Fix(blocks []netip.Prefix) string {
 	if len(blocks) > 0 {
 		example = fmt.Sprintf(", such as %s to %s", blocks[0], g.Node.Address)
 	}
-	return fmt.Sprintf("have the gateway route each host's pod addresses to that host%s (`drover help drift`), then `drover apply`; "+
+	return fmt.Sprintf("have the gateway route each host's pod addresses to that host%s (`drover help nodes`), then `drover apply`; "+
 		"or give up with `drover node remove %s`", example, g.Node.Name)
 }

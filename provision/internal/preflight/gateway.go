@@ -52,7 +52,7 @@ func behindGateway(r checkInput) diag.Problems {
 		all = append(all, diag.Problem{
 			Host: s.Name, Severity: severity, Measured: "the gateway " + gateway, Wanted: "no gateway between hosts",
 			Summary: fmt.Sprintf("it reaches %s through the gateway %s: its pods are cut off unless that routes the pods' network", listing.Short(names, 3), gateway),
-			Fix: fmt.Sprintf("put the hosts on one network; or have the gateway route each host's part of %s to that host, and waive %q for %s: see `drover help drift`",
+			Fix: fmt.Sprintf("put the hosts on one network; or have the gateway route each host's part of %s to that host, and waive %q for %s: see `drover help nodes`",
 				r.Cluster.PodCIDR, gatewayCheck, s.Name),
 			At: s.Where.At("address").Ptr(),
 		})
