@@ -40,7 +40,7 @@ func TestRooms(t *testing.T) {
 	got := Load{Nodes: []corev1.Node{n, untold, silent, unready}}.Rooms()
 	one := Amount{1000, 1 << 30}
 	if want := map[string]NodeRoom{
-		"n1": {Amount{4000, 8 << 30}, Amount{3500, 7 << 30}, 3 << 29, false},
+		"n1": {Amount{4000, 8 << 30}, Amount{3500, 7 << 30}, 3 << 29, false, false},
 		"n3": {Allocatable: one, Silent: true}, "n4": {Allocatable: one},
 	}; !maps.Equal(got, want) {
 		t.Errorf("%+v, not %+v", got, want)
