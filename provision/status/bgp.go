@@ -245,7 +245,8 @@ func (o *Observation) bigIPSessions(ctx context.Context, b inventory.BigIP) ([]b
 	blocks, err := o.State.Access.Blocks(ctx)
 	for i, n := range peering.Neighbors {
 		peering.Neighbors[i].Blocks = blocks.Announced(n.Name)
-		peering.Neighbors[i].Services = n.Services && !isHeld(ctx, o, n.Name)
+		joined := o.State.API.NodesErr != nil || o.State.Node(n.Name).Exists()
+		peering.Neighbors[i].Services = n.Services && joined && !isHeld(ctx, o, n.Name)
 	}
 	findings := bgp.Verify(peering, sessions, routes)
 	if err != nil { // routes cannot be checked without the address blocks

@@ -19,7 +19,7 @@ func (o *Observation) copyProblems() (ps problems) {
 		_, waived := o.Cluster.Preflight.Waiver("machine-id-twice", h.Name)
 		switch twin := members[snap.MachineID]; {
 		case why != nil && why.Copy != nil && why.Copy.Of == h.Name: // while it stands in for a master, the quorum may seem lost
-			ps.adopt(harmQuorum, "", why.Error())
+			ps.adopt(harmCause, "", why.Error())
 		case why != nil:
 			ps.adopt(harmRefused, "", why.Error())
 		case twin != "" && !identity.HasNote(snap) && !waived && !o.Refusals.Concern(h.Name):

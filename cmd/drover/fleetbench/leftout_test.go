@@ -83,7 +83,11 @@ func TestCopyUnderANewName(t *testing.T) {
 			t.Errorf("on %s is left:\n%s", name, left)
 		}
 	}
-	says(t, said(t, f, 2, "status"), "kube-node-2: it cannot join with the machine-id of kube-master-1")
+	out := said(t, f, 2, "status")
+	says(t, out, "kube-node-2: it cannot join with the machine-id of kube-master-1")
+	if strings.Contains(out, "goes by way of") {
+		t.Errorf("a route is expected of a host that has not joined:\n%s", out)
+	}
 }
 
 func TestNameIsNotMovedToACopy(t *testing.T) {

@@ -2,6 +2,7 @@ package labtest
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,15 +47,15 @@ func TestCopiesAndMoves(t *testing.T) {
 		c.tells(t, "apply --auto-approve", 69, "is a copy of "+node, "nothing to do")
 	})
 	served(t)
-	joined := t.Run("the copy under a name of its own", func(t *testing.T) {
+	t.Run("the copy under a name of its own", func(t *testing.T) {
 		c.set(t, with)
 		c.ssh(t, master, "systemctl stop kube-proxy")
 		c.tells(t, "apply --auto-approve", 69, "done: ", "left out: "+spare, "is a copy of "+node)
 		c.follow(t, operator{})
 		now(c.nodesReady)(t)
 	})
-	if after := members(t); after != before || !joined {
-		t.Fatalf("the originals' Nodes were %s, and are %s", before, after)
+	if after := members(t); after != before {
+		t.Errorf("the originals' Nodes were %s, and are %s", before, after)
 	}
 	t.Run("a node boots at another address", func(t *testing.T) {
 		to := c.Net + ".42"
@@ -62,7 +63,9 @@ func TestCopiesAndMoves(t *testing.T) {
 		c.moveTo(t, node, to)
 		c.startsNothing(t, node, "containerd")
 		c.listAt(t, node, to)
-		t.Log(strings.Join(c.problems(t), "\n"))
+		if problems := c.problems(t); len(problems) == 0 || !slices.Equal(operator{}.commands(t, problems[0]), []string{"drover apply"}) {
+			t.Errorf("status does not advise apply:\n%s", strings.Join(problems, "\n"))
+		}
 		t.Log(c.apply(t))
 		now(c.routesHeld)(t)
 		labkit.Await(t, time.Minute, "kubectl logs to work, and all to be well", func() error {
