@@ -1,12 +1,10 @@
 package labtest
 
 import (
-	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 )
 
 // status names a full disk, or a unit that hangs, before all that follows from it, and its advice leads home.
@@ -21,10 +19,8 @@ func TestFullDisks(t *testing.T) {
 		start := time.Now()
 		all := strings.Join(c.problems(t), "\n")
 		t.Logf("status took %s", time.Since(start).Round(time.Second))
-		for _, words := range append(others, first) {
-			if !strings.HasPrefix(all, first) || !strings.Contains(all, words) {
-				t.Errorf("want %q first, and %q:\n%s", first, words, all)
-			}
+		if !strings.HasPrefix(all, first) || slices.ContainsFunc(others, func(words string) bool { return !strings.Contains(all, words) }) {
+			t.Errorf("want %q first, and %q:\n%s", first, others, all)
 		}
 	}
 	makesRoom := func(host string) operator {
@@ -40,7 +36,7 @@ func TestFullDisks(t *testing.T) {
 	t.Run("a master", func(t *testing.T) {
 		c.fillDisk(t, master)
 		begins(t, master+": a disk is full")
-		c.ssh(t, master, "systemctl restart --no-block etcd") // it would run until the room that it has reserved ends
+		c.ssh(t, master, "systemctl restart --no-block etcd") // it may run on in the room that it has reserved
 		c.ssh(t, node, "systemctl stop kube-proxy")
 		t.Log(c.drover(t, "apply", "--auto-approve"))
 		if _, err := c.try(t.Context(), node, "systemctl is-active kube-proxy"); err != nil {
@@ -52,13 +48,8 @@ func TestFullDisks(t *testing.T) {
 
 	t.Run("a node", func(t *testing.T) {
 		c.fillDisk(t, node)
-		labkit.Await(t, 2*time.Minute, "the pod's eviction", func() error {
-			if phase := c.kubectl(t, "get", "pod", "on-"+node, "-o", "jsonpath={.status.phase}"); phase == "Running" {
-				return errors.New(phase)
-			}
-			return nil
-		})
-		c.kubectl(t, "delete", "pod", "on-"+node, "--force") // no controller replaces it
+		c.kubectl(t, "wait", "--for=condition=DiskPressure", "--timeout=60s", "--request-timeout=70s", "node/"+node)
+		c.kubectl(t, "delete", "pod", "on-"+node, "--force") // it is being evicted, and no controller replaces it
 		begins(t, node+": a disk is full", node+": the node has DiskPressure")
 		c.follow(t, makesRoom(node))
 	})

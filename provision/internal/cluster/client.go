@@ -215,6 +215,14 @@ func (ms Masters) named(name string) (Master, error) {
 // Answering returns the master whose API server was ready last, or else the first. The client must have masters.
 func Answering(a *Client) Master { return a.root().affinity.preferred(a.Masters)[0] }
 
+// PassOverLostEtcd has the second master tried first if the etcd of the first is not healthy. An API server that has
+// just lost its etcd says for a moment that it is ready, and requests to it then hang.
+func PassOverLostEtcd(ctx context.Context, a *Client) {
+	if len(a.Masters) > 1 && a.EtcdHealthyOn(ctx, a.Masters[0].Name) != nil {
+		a.root().affinity.prefer(a.Masters[1].Name)
+	}
+}
+
 // affinity remembers the master that answered last, so that it is tried first.
 type affinity struct {
 	mu   sync.Mutex

@@ -26,6 +26,9 @@ import (
 func (c *collector) askCluster(ctx context.Context) {
 	access := c.State.Access
 	access.Open()
+	if c.want.forStatus() { // it costs a connection, and status is what runs when a master fails
+		cluster.PassOverLostEtcd(ctx, access)
+	}
 	if _, c.API.Err = access.API(ctx); c.API.Err != nil {
 		defer access.Close() // etcd may still answer
 		c.State.Access = c.access()

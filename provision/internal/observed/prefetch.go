@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/plan"
@@ -74,6 +75,9 @@ func (p *prefetch) end() {
 // existing cluster, because only then is its API server known to be that of the cluster.
 func (c *collector) prefetched() map[plan.ID]plan.State {
 	if c.ahead == nil || c.Phase != identity.Existing || c.CAHolder != c.Cluster.KubeMasters[0].Name {
+		return nil
+	}
+	if a := c.State.Access; len(a.Masters) > 0 && cluster.Answering(a).Name != a.Masters[0].Name { // requests to it may hang
 		return nil
 	}
 	<-c.ahead.done
