@@ -66,7 +66,7 @@ func failingChecks(body string) []string {
 		}
 		what = strings.TrimSuffix(what, ": reason withheld")
 		if what == "etcd failed" || what == "etcd-readiness failed" { // both checks query etcd
-			what = "etcd does not answer the API server within 2 s: its disk or the processors may be busy"
+			what = "etcd does not answer the API server within 2 s"
 		}
 		if !slices.Contains(out, what) {
 			out = append(out, what)
