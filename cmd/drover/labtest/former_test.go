@@ -4,48 +4,106 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 )
 
-// former is the commit of the drover that made the cluster. It is the last release's as soon
-// as there is one.
-const former = "489aefd"
-
-// A cluster that a former drover has made is as it should be, but for what this one changes on
-// purpose, and that restarts only kube-proxy, which changes to the kubelet's certificate.
-func TestClusterOfAFormerDrover(t *testing.T) {
+// formerDrover builds the drover of a commit, and returns its path.
+func formerDrover(t *testing.T, commit string) string {
 	suite.Need(t)
 	source, binary := filepath.Join(t.TempDir(), "source"), filepath.Join(t.TempDir(), "drover")
 	checkout := filepath.Dir(filepath.Dir(os.Getenv("DROVER"))) // of which that is bin/drover
-	if r := labkit.Run(t, "", "git", "-C", checkout, "worktree", "add", "--detach", source, former); r.Code != 0 {
+	if r := labkit.Run(t, "", "git", "-C", checkout, "worktree", "add", "--detach", source, commit); r.Code != 0 {
 		t.Fatalf("this checkout has no history; run `git fetch --unshallow`: %s", r)
 	}
 	t.Cleanup(func() { labkit.Run(t, "", "git", "-C", checkout, "worktree", "remove", "--force", source) })
 	if r := labkit.Run(t, "", "go", "-C", source, "build", "-trimpath", "-o", binary, "./cmd/drover"); r.Code != 0 {
 		t.Fatal(r)
 	}
+	return binary
+}
+
+// podRestarts returns the containers of all pods, each with the number of its restarts.
+func (c *cluster) podRestarts(t *testing.T) string {
+	return c.kubectl(t, "get", "pods", "-A", "-o", `jsonpath={range .items[*].status.containerStatuses[*]}{.name} {.containerID} {.restartCount}{"\n"}{end}`)
+}
+
+// The units of 98f26887 do not wait for their host's address. All are restarted, and no client or pod notices. The steps
+// after that show what the cluster has gained.
+func TestTakeOverUnderLoad(t *testing.T) {
+	binary := formerDrover(t, "98f26887")
+	c := begin(t, accidentLab, shape{Masters: 3, Nodes: 2, Routers: 1})
+	if r := labkit.Run(t, "", binary, "-i", c.path(), "apply", "--auto-approve"); r.Code != 0 {
+		t.Fatal(r)
+	}
+	c.login(t)
+	c.deploy(t, 2, 1)
+	end := c.clients(t)
+	before := c.podRestarts(t)
+	c.tells(t, "check", 2)
+	t.Log(lastLine(c.apply(t).Stdout))
+	c.tells(t, "check", 0)
+	c.recovers(t)
+	end(t)
+	if d := cmp.Diff(before, c.podRestarts(t)); d != "" {
+		t.Errorf("pods were restarted:\n%s", d)
+	}
+
+	t.Run("planned restarts lose no request", func(t *testing.T) {
+		defer c.writes(t)(t)
+		s := c.shape
+		s.EtcdArgs, s.APIServerArgs = map[string]string{"max-snapshots": "6"}, map[string]string{"max-requests-inflight": "401"}
+		c.set(t, s)
+		c.apply(t)
+	})
+	t.Run("addresses that come late", func(t *testing.T) {
+		late := []string{"kube-master-3", "kube-node-2"}
+		c.bootWithoutAddress(t, late...)
+		time.Sleep(3 * time.Minute) // the fault
+		c.giveAddress(t, late...)
+		c.recovers(t)
+		for _, h := range late {
+			c.ssh(t, h, "journalctl -b -u containerd | grep 'waiting until this machine has the address "+c.at(h)+"'")
+		}
+		c.serve(t)
+		soon(c.clientsReachPods)(t)
+	})
+}
+
+// A cluster that a former drover has made is as it should be, but for what this one changes on purpose. That restarts
+// the units, and no pod.
+func TestClusterOfAFormerDrover(t *testing.T) {
+	binary := formerDrover(t, "489aefd")
 	c := begin(t, oddLab, shape{Masters: 1, Nodes: 1, Routers: 1, PasswordLeftOut: true})
 	if r := labkit.Run(t, "", binary, "-i", c.path(), "apply", "--auto-approve"); r.Code != 0 {
 		t.Fatal(r)
 	}
-	starts := func() (all []string) {
+	containers := func() (all []string) {
 		for _, h := range c.hosts() {
-			all = append(all, c.ssh(t, h, "systemctl show -p Id,ExecMainStartTimestampMonotonic etcd kube-apiserver kube-controller-manager kube-scheduler kubelet containerd drover-haproxy"))
+			all = append(all, c.ssh(t, h, "/opt/drover/containerd/current/bin/ctr -n k8s.io tasks list | sort"))
 		}
 		return all
 	}
-	before := starts()
+	before := containers()
 	want := map[string]string{"f5-a/bgp:neighbors": "update"} // its prefix list, limit and description
 	for _, h := range c.hosts() {
 		for what, action := range map[string]string{
-			"unit:kube-proxy.service": "update", "file:/etc/kubernetes/kube-proxy.conf": "update", "fact:drover": "update",
+			"file:/etc/kubernetes/kube-proxy.conf": "update", "fact:drover": "update",
 			"file:/etc/kubernetes/pki/kube-proxy.key": "delete", "file:/etc/kubernetes/pki/kube-proxy.crt": "delete",
 		} {
 			want[h+"/"+what] = action
 		}
+		units := []string{"containerd", "kubelet", "kube-proxy", "drover-haproxy"}
+		if h == "kube-master-1" {
+			units = append(units, "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+		}
+		for _, u := range units { // each waits for the host's address
+			want[h+"/unit:"+u+".service"], want[h+"/file:/etc/systemd/system/"+u+".service"] = "update", "update"
+		}
+		want[h+"/file:/etc/drover/haproxy.cfg"] = "update"
 	}
 	for _, id := range []string{
 		"cluster/object:ClusterRoleBinding drover:node-proxier",
@@ -79,9 +137,9 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 	for _, h := range c.hosts() {
 		c.ssh(t, h, "! ls /etc/kubernetes/pki | grep kube-proxy")
 	}
+	if d := cmp.Diff(before, containers()); d != "" {
+		t.Errorf("a pod was started again:\n%s", d)
+	}
 	c.login(t)
 	c.newService(t, "after")
-	if d := cmp.Diff(before, starts()); d != "" {
-		t.Errorf("something was started again:\n%s", d)
-	}
 }
