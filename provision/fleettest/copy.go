@@ -27,7 +27,7 @@ func (h *Host) NewMachineID() {
 }
 
 // showAddress simulates `ip -o address show to ADDRESS`.
-func (h *Host) showAddress(_ *hosttest.State, c hosttest.Call) host.Result {
+func (h inspected) showAddress(_ *hosttest.State, c hosttest.Call) host.Result {
 	if at := c.Argv[1]; at == h.Address || at == h.SecondAddress.Load() {
 		return host.Result{Stdout: []byte("2: eth0    inet " + at + "/16 scope global eth0\n")}
 	}

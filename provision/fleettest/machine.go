@@ -78,9 +78,9 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	h := &Host{Name: name, Address: address, Master: master, fleet: f}
 	m := hosttest.New(f.tb, name)
 	h.Machine, h.puppetAgent = m, puppetAgent{host: h}
-	m.HandleScript("# drover probe", h.probed)
-	m.HandleScript("# drover survey", h.surveyed)
-	m.HandleScript("# drover measure", h.measured)
+	m.HandleScript("# drover probe", inspected{h}.probed)
+	m.HandleScript("# drover survey", inspected{h}.surveyed)
+	m.HandleScript("# drover measure", inspected{h}.measured)
 	m.HandleScript("# drover bundle", bundle)
 	m.HandleScript("# drover trust", bundle)
 	m.HandleScript("# drover puppet look", h.puppetProbe)
@@ -125,8 +125,8 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle("systemctl", h.systemctl)
 	m.Handle("journalctl", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("install", install)
-	m.Handle("ip", h.routes)
-	m.Handle("drover-address", h.showAddress)
+	m.Handle("ip", inspected{h}.routes)
+	m.Handle("drover-address", inspected{h}.showAddress)
 	m.Handle(manifests.ControllerProgram, h.askThrough)
 	m.Handle("drover-pull", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("drover-join", h.join)

@@ -63,7 +63,7 @@ func (h *Host) PutBehindGateway() { h.far.Store(true) }
 
 // routes simulates `ip route`. While DelayRoutes withholds the routes, the Node must be excluded from load
 // balancing, or it would receive service traffic that it cannot forward. Otherwise the test fails.
-func (h *Host) routes(_ *hosttest.State, c hosttest.Call) host.Result {
+func (h inspected) routes(_ *hosttest.State, c hosttest.Call) host.Result {
 	if h.far.Load() && slices.Contains(c.Argv, "main") {
 		return host.Result{Stdout: []byte("default via 10.64.0.254 dev eth0 \n")}
 	}
@@ -76,7 +76,7 @@ func (h *Host) routes(_ *hosttest.State, c hosttest.Call) host.Result {
 	text := ""
 	for i, other := range h.fleet.Hosts {
 		switch {
-		case other == h:
+		case other == h.Host:
 			text += fmt.Sprintf("blackhole %s \n", blockOf(i))
 		case other.joined.Load():
 			text += fmt.Sprintf("%s via %s dev eth0 \n", blockOf(i), other.Address)
