@@ -17,7 +17,7 @@ type Topic struct{ Name, Title string }
 func order() []string {
 	return []string{
 		"start", "runs", "ssh", "bigip", "services", "passwords", "puppet", "puppetdb", "nodes", "masters", "upgrade",
-		"controller", "certificates", "access", "rotation", "snapshots", "etcd", "capacity", "artifacts", "recovery", "drift", "trouble", "lab",
+		"controller", "certificates", "access", "rotation", "snapshots", "etcd", "capacity", "artifacts", "recovery", "machines", "drift", "trouble", "lab",
 	}
 }
 
