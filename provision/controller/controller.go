@@ -70,7 +70,11 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("a certificate lifetime of %s is too short to renew in time: give %s or more", o.CertificateLifetime, least)
 	}
 	ctx = logr.NewContextWithSlogLogger(ctx, o.Log) // client-go logs there
-	api, config, err := connect(o.Kubeconfig)
+	var api kubernetes.Interface
+	config, err := loadConfig(o.Kubeconfig)
+	if err == nil {
+		api, err = kubernetes.NewForConfig(config)
+	}
 	if err != nil {
 		return diag.WithFix(fmt.Errorf("%s: %w", o.Kubeconfig, err), "`drover apply` writes this file and its certificate on the masters")
 	}
@@ -131,20 +135,19 @@ func Run(ctx context.Context, o Options) error {
 	return nil
 }
 
-// connect returns a client that has not connected yet, and its configuration.
-func connect(kubeconfig string) (kubernetes.Interface, *rest.Config, error) {
+// loadConfig returns the settings of the API's client.
+func loadConfig(kubeconfig string) (*rest.Config, error) {
 	file, err := clientcmd.LoadFromFile(kubeconfig)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	config, err := clientcmd.NewDefaultClientConfig(*file, nil).ClientConfig()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	config.UserAgent, config.ContentType = manifests.ControllerName, runtime.ContentTypeProtobuf
 	config.QPS, config.Burst = 50, 100 // a thousand requests that have waited for a controller take 20 seconds
-	api, err := kubernetes.NewForConfig(config)
-	return api, config, err
+	return config, nil
 }
 
 // leader runs the loops that only the holder of the Lease runs.

@@ -64,7 +64,7 @@ func newCluster(t *testing.T) cluster {
 	c := cluster{Server: server, t: t}
 	c.drover = must(kube.Connect(kube.Config{Server: c.URL, CA: c.CA, ClientCert: c.Admin.Cert, ClientKey: c.Admin.Key}))
 	t.Cleanup(c.drover.Close)
-	c.admin = must(connect(c.kubeconfig("admin", "system:masters")))
+	c.admin = kubernetes.NewForConfigOrDie(must(loadConfig(c.kubeconfig("admin", "system:masters"))))
 	for _, o := range must(manifests.Controller{}.Objects()) {
 		c.await("a role or binding", func(ctx context.Context) error { return c.drover.Apply(ctx, &unstructured.Unstructured{Object: o}) })
 	}
@@ -109,7 +109,7 @@ func (c cluster) ask(name, node, address string, more ...certsv1.KeyUsage) {
 		Subject:  pkix.Name{CommonName: "system:node:" + node, Organization: []string{"system:nodes"}},
 		DNSNames: []string{node}, IPAddresses: []net.IP{net.ParseIP(address)},
 	}, must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))))
-	must(must(connect(c.kubeconfig("system:node:"+node, "system:nodes"))).CertificatesV1().CertificateSigningRequests().Create(c.t.Context(),
+	must(kubernetes.NewForConfigOrDie(must(loadConfig(c.kubeconfig("system:node:"+node, "system:nodes")))).CertificatesV1().CertificateSigningRequests().Create(c.t.Context(),
 		&certsv1.CertificateSigningRequest{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: certsv1.CertificateSigningRequestSpec{
 			SignerName: certsv1.KubeletServingSignerName, Request: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der}),
 			Usages: append(more, certsv1.UsageDigitalSignature, certsv1.UsageServerAuth),

@@ -101,7 +101,7 @@ func probed(s *hosttest.State, c hosttest.Call) host.Result {
 	var out bytes.Buffer
 	for _, part := range [][2]string{
 		{"values", "==> /proc/sys/kernel/hostname <==\nm"},
-		{"files", files.String()}, {"digests", ""}, {"units", units.String()}, {"proxies", ""}, {"running", ""}, {"commands", ""}, {"bird", ""}, {"end", ""},
+		{"files", files.String()}, {"certificates", ""}, {"digests", ""}, {"units", units.String()}, {"proxies", ""}, {"running", ""}, {"commands", ""}, {"bird", ""}, {"end", ""},
 	} {
 		fmt.Fprintf(&out, section, part[0], part[1])
 	}

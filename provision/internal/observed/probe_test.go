@@ -27,7 +27,7 @@ func TestPrefetched(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		p := &prefetch{states: map[plan.ID]plan.State{id: {"fields": "as wanted"}}, stop: stop, done: make(chan struct{})}
 		close(p.done)
-		c := collector{Source: Source{Cluster: cluster}, State: &State{Result: test.verdict}, ahead: p}
+		c := collector{Source: Source{Cluster: cluster}, State: &State{Result: test.verdict, Access: Source{Cluster: cluster}.Access(nil, nil)}, ahead: p}
 		if got := c.prefetched(); len(got) != test.want {
 			t.Errorf("%s: %v", name, got)
 		}
