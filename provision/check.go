@@ -52,7 +52,7 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 		r.Plan, r.Unreachable, r.Unseen, r.Waiting = p.Plan, maps.Clone(p.Unreachable), p.Unseen, p.Waiting
 		r.Faults, r.Fixes = p.found.Faults, p.found.FailingFixes(p.Plan)
 		for _, name := range slices.Sorted(maps.Keys(p.Unreachable)) {
-			if why := p.found.State.LeftOut(name); why != nil {
+			if why := p.found.State.LeftOut(name); why != nil && (why.Copy == nil || why.Copy.Sure) { // else it may be the member
 				r.LeftOut = append(r.LeftOut, why.Error())
 				delete(r.Unreachable, name)
 			}

@@ -62,7 +62,8 @@ func New(env loop.Env, api *rest.Config) (loop.Loop, error) {
 }
 
 // Run implements loop.Loop. An etcd that is slow or down on all masters is no reason to kill: the clients have nowhere
-// to go, and API servers that start add load. A master without a leader may be cut off from those that serve.
+// to go, and API servers that start add load. A master without a leader may be cut off from those that serve. It
+// cannot tell that from a lost quorum, so its API server is killed then too.
 func (f fence) Run(ctx context.Context) {
 	well := time.Now()
 	for wait.Sleep(ctx, every) == nil {

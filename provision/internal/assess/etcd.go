@@ -51,7 +51,10 @@ func (r Result) sideFix(a etcd.Agreement) string {
 
 // afterAllAreBack adds to the advice of a recovery what it needs if masters are unreachable.
 func (r Result) afterAllAreBack(fix string) string {
-	away := slices.DeleteFunc(inventory.Names(r.Cluster.KubeMasters), func(name string) bool { return r.Unreachable[name] == nil })
+	away := slices.DeleteFunc(inventory.Names(r.Cluster.KubeMasters), func(name string) bool {
+		_, probed := r.State.Probes[name] // a full master is left out, and not lost
+		return probed || r.Unreachable[name] == nil
+	})
 	if len(away) == 0 {
 		return fix
 	}
@@ -81,6 +84,9 @@ func (r Result) brokenMember(name string) EtcdFault {
 		}
 		newest := slices.MaxFunc(sound, func(a, b string) int { return cmp.Compare(index[a], index[b]) })
 		f.Recovers, f.Fix = true, r.afterAllAreBack("too few members are left for a quorum: `drover etcd recover --survivor "+newest+"` goes on with that master's data")
+		if len(sound) > 1 && slices.ContainsFunc(sound, func(name string) bool { return index[name] == 0 }) {
+			f.Fix = "start etcd on " + strings.Join(sound, ", ") + " first, so that `drover status` can tell which has the newest data; if that fails, " + f.Fix
+		}
 	}
 	return f
 }

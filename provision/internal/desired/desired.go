@@ -196,7 +196,10 @@ func (b *builder) files(h inventory.Host, files []rendering, needs ...plan.ID) [
 
 func (b *builder) file(h inventory.Host, f rendering, needs ...plan.ID) plan.Item {
 	if f.IsUnit() {
-		f = withDigests(f.At(h.Address))
+		if _, waived := b.Cluster.Preflight.Waiver("address-absent", h.Name); !waived { // it would wait for good
+			f.File = f.At(h.Address)
+		}
+		f = withDigests(f.File)
 	}
 	return b.add(resource.File{Host: h.Name, Path: f.Path, Content: f.Content, Digest: f.digest, ContentDigest: f.ownDigest, Mode: f.Mode, Needs: needs})
 }
