@@ -24,6 +24,7 @@ func TestStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer l.Close() // the garbage collector would close it earlier
 	port, err := hosttest.FreePort()
 	if err != nil {
 		t.Fatal(err)
