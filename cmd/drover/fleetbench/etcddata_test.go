@@ -72,6 +72,7 @@ func TestMembersThatDifferOrCannotStart(t *testing.T) {
 	scene("one has noticed a difference", func(t *testing.T) {
 		fails("kube-master-1", "etcd.service", `{"level":"fatal","error":"1 found data inconsistency with peers"}`)
 		differ(t)
+		says(t, said(t, f, 0, "etcd", "snapshot"), "and no older one was pruned", "not compared: kube-master-1")
 	})
 	scene("none has noticed it", func(t *testing.T) {
 		f.PartEtcd("kube-master-1")

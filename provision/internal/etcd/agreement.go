@@ -12,6 +12,8 @@ type Agreement struct {
 	Sides []Side
 	// Skipped names the members that were not asked: those that do not answer, and learners, which tell no hash.
 	Skipped []string
+	// VoterSkipped means that one of them is no learner. It may be down because its data differ.
+	VoterSkipped bool
 	// Err says why members that answer could not be compared.
 	Err error
 }
@@ -38,8 +40,14 @@ func (s Side) String() string {
 // Differs reports whether members are known to hold different data.
 func (a Agreement) Differs() bool { return len(a.Sides) > 1 }
 
-// InDoubt reports whether members differ, or some that answer could not be compared.
-func (a Agreement) InDoubt() bool { return a.Differs() || a.Err != nil }
+// InDoubt reports whether members differ, or a voting member was not compared.
+func (a Agreement) InDoubt() bool { return a.Differs() || a.Err != nil || a.VoterSkipped }
+
+// Confirms reports whether these members are known to hold the same data, and no other is known to differ.
+func (a Agreement) Confirms(names []string) bool {
+	other := func(name string) bool { return !slices.Contains(a.SideOf(names[0]), name) }
+	return !a.Differs() && !slices.ContainsFunc(names, other)
+}
 
 // SideOf returns a member and those that are known to have its data.
 func (a Agreement) SideOf(name string) []string {

@@ -42,19 +42,20 @@ func Snapshot(before string, now func() time.Time, but func(etcd.Member) bool, n
 	})
 }
 
-// take takes a snapshot of etcd on one of the masters. Masters without a connection are skipped. It fails if the
-// members differ, which stops the change that would follow.
+// take takes a snapshot of etcd on one of the masters. Masters without a connection are skipped. It fails unless the
+// members that stay are known to agree, which stops the change that would follow.
 func take(ctx context.Context, access *cluster.Client, reached func(string) (host.Writer, error), now func() time.Time, but func(etcd.Member) bool) (snapshot.Taken, error) {
 	s, err := access.EtcdStatus(ctx)
 	if err != nil {
 		return snapshot.Taken{}, err
 	}
 	members := cluster.CompareEtcd(ctx, access, s)
-	if members.Differs() {
-		return snapshot.Taken{}, diag.WithFix(errors.New(members.String()), "`drover status` says how to keep one side")
+	staying := voters(s, but)
+	if !members.Confirms(staying) {
+		return snapshot.Taken{}, diag.WithFix(errors.New(members.String()), "do what `drover status` says; if all is well, run this command again")
 	}
 	var connected []host.Writer
-	for _, name := range voters(s, but) {
+	for _, name := range staying {
 		if master, err := reached(name); err == nil {
 			connected = append(connected, master)
 		}
