@@ -3,12 +3,9 @@ package controller
 import (
 	"context"
 	"encoding/json"
-	"fmt"
-	"net/http"
 	"sync"
 	"time"
 
-	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/controller/loop"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
@@ -46,18 +43,7 @@ func (l *leader) whileFull(ctx context.Context, one loop.Loop, full func(context
 
 // etcdFull reports whether this master's etcd says that the alarm NOSPACE is raised. It is false if etcd does not answer.
 func etcdFull(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, fullEvery)
-	defer cancel()
-	url := fmt.Sprintf("http://127.0.0.1:%d/health?serializable=true", manifests.EtcdMetricsPort)
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return false
-	}
-	answer, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return false
-	}
-	defer answer.Body.Close()
+	page, err := loop.EtcdPage(ctx, "/health?serializable=true")
 	var health struct{ Reason string }
-	return json.NewDecoder(answer.Body).Decode(&health) == nil && health.Reason == "ALARM NOSPACE"
+	return err == nil && json.Unmarshal([]byte(page), &health) == nil && health.Reason == "ALARM NOSPACE"
 }

@@ -7,8 +7,6 @@ package fence
 import (
 	"context"
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 	"time"
 
@@ -26,8 +24,6 @@ const (
 	// "kubernetes": its entry lasts 15 seconds, and they look every 10. A Node counts as lost after 50.
 	patience = 25 * time.Second
 	every    = 2 * time.Second
-	// askLimit is more than the two checks of etcd in /readyz, which take 2 seconds each to fail.
-	askLimit = 6 * time.Second
 )
 
 // fence has what the loop sees and does. Each question is answered with false if it could not be asked.
@@ -44,12 +40,22 @@ func New(env loop.Env, api *rest.Config) (loop.Loop, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A connection that is kept could lead to the server in question.
-	client := &http.Client{Timeout: askLimit, Transport: &http.Transport{TLSClientConfig: trust, DisableKeepAlives: true}}
+	says := func(server, prefix string) func(context.Context) bool {
+		return func(ctx context.Context) bool {
+			page, err := loop.Page(ctx, trust, server+"/readyz")
+			return err == nil && hasLine(page, prefix) // a server that does not answer has no clients to keep, or to take
+		}
+	}
 	return fence{
-		lostEtcd:    hasLine(client, fmt.Sprintf("https://127.0.0.1:%d/readyz", manifests.APIServerPort), "[-]etcd failed"),
-		otherServes: hasLine(client, api.Host+"/readyz", "ok"),
-		noLeader:    hasLine(client, fmt.Sprintf("http://127.0.0.1:%d/metrics", manifests.EtcdMetricsPort), "etcd_server_has_leader 0"),
+		lostEtcd:    says(fmt.Sprintf("https://127.0.0.1:%d", manifests.APIServerPort), "[-]etcd failed"),
+		otherServes: says(api.Host, "ok"),
+		noLeader: func(ctx context.Context) bool {
+			page, err := loop.EtcdPage(ctx, "/metrics")
+			if err != nil {
+				env.Log.Warn("this master's API server has lost its etcd, and is left running: whether the master is cut off is not known", "err", err)
+			}
+			return hasLine(page, "etcd_server_has_leader 0")
+		},
 		kill: func(ctx context.Context) {
 			env.Log.Warn("killing this master's API server, so that its clients go to the others: it has lost its etcd", "for", patience)
 			// A stop in good order would wait a minute for requests that cannot end.
@@ -77,19 +83,5 @@ func (f fence) Run(ctx context.Context) {
 	}
 }
 
-// hasLine returns a function that reports whether a line of the page at url begins with prefix.
-func hasLine(client *http.Client, url, prefix string) func(context.Context) bool {
-	return func(ctx context.Context) bool {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-		if err != nil {
-			return false
-		}
-		answer, err := client.Do(request)
-		if err != nil {
-			return false
-		}
-		defer answer.Body.Close()
-		page, err := io.ReadAll(io.LimitReader(answer.Body, 4<<20))
-		return err == nil && strings.Contains("\n"+string(page), "\n"+prefix)
-	}
-}
+// hasLine reports whether a line of a page begins with prefix.
+func hasLine(page, prefix string) bool { return strings.Contains("\n"+page, "\n"+prefix) }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/droverctl/drover/provision/controller/loop"
 )
 
 func TestWhenTheAPIServerIsKilled(t *testing.T) {
@@ -51,11 +53,9 @@ func TestHasLine(t *testing.T) {
 		w.WriteHeader(http.StatusInternalServerError)
 		fmt.Fprint(w, "[+]ping ok\n[-]etcd failed: reason withheld\nreadyz check failed\n")
 	}))
-	lost, ready := hasLine(server.Client(), server.URL, "[-]etcd failed"), hasLine(server.Client(), server.URL, "ok")
-	if !lost(t.Context()) || ready(t.Context()) {
-		t.Error("want an API server that has lost its etcd, and is not ready")
-	}
-	if server.Close(); lost(t.Context()) {
-		t.Error("a server that does not answer has said that it lost its etcd")
+	defer server.Close()
+	page, err := loop.Page(t.Context(), nil, server.URL)
+	if err != nil || !hasLine(page, "[-]etcd failed") || hasLine(page, "ok") {
+		t.Errorf("want an API server that has lost its etcd, and is not ready: %q, %v", page, err)
 	}
 }
