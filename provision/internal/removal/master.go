@@ -157,20 +157,22 @@ func controlPlaneCommand(verb string, units []string) host.Cmd {
 }
 
 // controlPlaneScript takes the verb, the directory in which drover records the units that it started, and the units. It
-// skips units without such a record. It also stops inactive ones: their start may wait for that of the API server.
+// skips units without such a record. A unit whose start waits for another has a job, and counts as running.
 const controlPlaneScript = `: drover-retire
 verb=$1 started=$2
 shift 2
-running= idle=
+running=
 for u; do
 	[ -e "$started/$u.drover" ] || continue
-	case $(systemctl is-active "$u") in inactive | failed | unknown) idle="$idle $u" ;; *) running="$running $u" ;; esac
+	case $(systemctl is-active "$u")$(systemctl show --property=Job "$u" | tr -dc 1-9) in
+	inactive | failed | unknown) ;;
+	*) running="$running $u" ;;
+	esac
 done
 if [ "$verb" = look ]; then
 	echo "` + marker + `running$running"
 	echo "` + marker + `end"
 elif [ -n "$running" ]; then
-	[ -z "$idle" ] || systemctl stop $idle 2>/dev/null # fails for one without a file
 	systemctl stop $running
 fi`
 

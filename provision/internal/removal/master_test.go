@@ -127,13 +127,15 @@ func TestRetireScript(t *testing.T) {
 	if err := os.Mkdir(started, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for _, u := range []string{"up", "down", "mute"} {
+	for _, u := range []string{"up", "down", "queued", "mute"} {
 		write(filepath.Join(started, u+".drover"), "")
 	}
 	write(filepath.Join(dir, "systemctl"), `#!/bin/sh
 case "$*" in
 "is-active up" | "is-active other") echo active ;;
-"is-active down") echo inactive; exit 3 ;;
+"is-active down" | "is-active queued") echo inactive; exit 3 ;;
+"show --property=Job queued") echo Job=70 ;;
+"show "*) echo Job= ;;
 "is-active mute") exit 1 ;;
 *) echo "$*" >>`+log+` ;;
 esac
@@ -141,7 +143,7 @@ esac
 	run := func(verb string) host.Result {
 		t.Helper()
 		argv := controlPlaneCommand(verb, nil).Argv
-		c := exec.Command(argv[0], append(slices.Clone(argv[1:4]), verb, started, "up", "down", "mute", "other")...)
+		c := exec.Command(argv[0], append(slices.Clone(argv[1:4]), verb, started, "up", "down", "queued", "mute", "other")...)
 		c.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
 		out, err := c.CombinedOutput()
 		if err != nil {
@@ -149,14 +151,14 @@ esac
 		}
 		return host.Result{Stdout: out}
 	}
-	if got, err := run("look").Section(marker, "running"); err != nil || got.Args != "up mute" {
+	if got, err := run("look").Section(marker, "running"); err != nil || got.Args != "up queued mute" {
 		t.Errorf("look: %q, %v", got.Args, err)
 	}
 	if _, err := os.Stat(log); err == nil {
 		t.Error("a look did something")
 	}
 	run("stop")
-	if did, err := os.ReadFile(log); err != nil || string(did) != "stop down\nstop up mute\n" { // the start of "down" may wait for "up"
+	if did, err := os.ReadFile(log); err != nil || string(did) != "stop up queued mute\n" {
 		t.Errorf("%q, %v", did, err)
 	}
 }
