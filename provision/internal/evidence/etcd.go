@@ -34,11 +34,8 @@ func RejoinFix(master string) string {
 // Etcd reads in a master's journal why its etcd has stopped. Only the last two starts count: the last may not have
 // failed yet. It takes one SSH round trip. A journal that cannot be read shows no cause.
 func Etcd(ctx context.Context, master host.Reader) EtcdCause {
-	journal, _, err := readUnit(ctx, master, manifests.EtcdUnit)
-	if err != nil {
-		return ""
-	}
-	return etcdCause(lastStarts(journal, 2))
+	_, cause := UnitAndCause(ctx, master, manifests.EtcdUnit)
+	return cause
 }
 
 // etcdCause looks for the messages of etcd 3.6, its raft and its bbolt. The cure deletes the member's data, so a message

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/survey"
 )
@@ -20,13 +21,22 @@ const marker = "@@drover-evidence@@ "
 // Unit returns diagnostics for a systemd unit that did not start: the last lines and the errors in its journal
 // since the current start, and other processes that listen on its ports. It takes one SSH round trip.
 func Unit(ctx context.Context, h host.Reader, unit string, ports ...uint16) string {
+	text, _ := UnitAndCause(ctx, h, unit, ports...)
+	return text
+}
+
+// UnitAndCause is Unit, and for etcd's unit also Etcd, from one reading.
+func UnitAndCause(ctx context.Context, h host.Reader, unit string, ports ...uint16) (_ string, cause EtcdCause) {
 	journal, listeners, err := readUnit(ctx, h, unit)
 	if err != nil {
-		return fmt.Sprintf("cannot read the journal of %s: %v", unit, err)
+		return fmt.Sprintf("cannot read the journal of %s: %v", unit, err), ""
+	}
+	if unit == manifests.EtcdUnit {
+		cause = etcdCause(lastStarts(journal, 2))
 	}
 	lines := summary(sinceStart(journal))
 	out := portUsers(h.Name(), unit, ports, listeners)
-	return strings.Join(append(out, fmt.Sprintf("the journal of %s on %s:\n%s", unit, h.Name(), strings.Join(lines, "\n"))), "\n")
+	return strings.Join(append(out, fmt.Sprintf("the journal of %s on %s:\n%s", unit, h.Name(), strings.Join(lines, "\n"))), "\n"), cause
 }
 
 // readUnit returns the output of readJournal's script, and the host's listening sockets.

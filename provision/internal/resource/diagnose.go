@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/evidence"
 )
 
@@ -36,19 +36,17 @@ type explainedError struct{ error }
 
 func (e explainedError) Unwrap() error { return e.error }
 
-// knownCause returns a line on why a unit cannot start, with the fix, or "". It stands before the journal, because the
-// end of a run repeats only the first lines of an error.
-func knownCause(ctx context.Context, w Env, h host.Reader, unit string) string {
-	if unit != manifests.EtcdUnit {
-		return ""
-	}
-	cause := evidence.Etcd(ctx, h)
+// knownCause returns a line on why a master's etcd cannot start, with the fix, or "". It stands before the journal,
+// because the end of a run repeats only the first lines of an error. A reset is advised only if the others agree.
+func knownCause(ctx context.Context, w Env, master string, cause evidence.EtcdCause) string {
 	if cause == "" {
 		return ""
 	}
 	fix := "another start does not help; `drover status` names the commands that do"
-	if _, err := w.Cluster.EtcdQuorumMembers(ctx); err == nil && cause != evidence.EtcdDiffers {
-		fix = evidence.RejoinFix(h.Name())
+	if s, err := w.Cluster.EtcdStatus(ctx); err == nil && s.Quorum().Has() && cause != evidence.EtcdDiffers {
+		if others := cluster.CompareEtcd(ctx, w.Cluster, s); !others.Differs() && others.Err == nil {
+			fix = evidence.RejoinFix(master)
+		}
 	}
 	return diag.FixInline.Join("etcd cannot start: "+string(cause), fix) + "\n"
 }

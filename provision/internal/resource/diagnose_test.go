@@ -36,9 +36,7 @@ func TestAUnitExplainsItself(t *testing.T) {
 		}
 	}
 
-	for range 2 { // the journal of etcd is also read for a known cause
-		h.Inject(hosttest.Fault{Do: hosttest.Cut})
-	}
+	h.Inject(hosttest.Fault{Do: hosttest.Cut})
 	if err := Explained(t.Context(), u, w, failed); !errors.Is(err, failed) || !strings.Contains(err.Error(), "cannot read the journal") {
 		t.Errorf("%v", err)
 	}

@@ -374,5 +374,6 @@ func (u Unit) Evidence(ctx context.Context, w Env) string {
 	if err != nil {
 		return ""
 	}
-	return knownCause(ctx, w, h, u.Name) + evidence.Unit(ctx, h, u.Name, u.Ports...)
+	text, cause := evidence.UnitAndCause(ctx, h, u.Name, u.Ports...)
+	return knownCause(ctx, w, u.Host, cause) + text
 }
