@@ -73,8 +73,12 @@ func (c *cluster) ailments(host string, units ...string) (all []ailment) {
 		if u == "containerd" { // the pods' shims are in its control group
 			signal = "--kill-whom=main " + signal
 		}
+		start := systemctl("start " + u)
+		if u == "etcd" {
+			start = func(t *testing.T) { c.follow(t, operator{}) }
+		}
 		all = append(all,
-			ailment{u + " stopped", u, systemctl("stop " + u), systemctl("start " + u)},
+			ailment{u + " stopped", u, systemctl("stop " + u), start},
 			ailment{u + " frozen", u, systemctl(signal + "STOP"), systemctl(signal + "CONT")})
 	}
 	return append(all, ailment{"full", "disk|free", func(t *testing.T) { c.fillDisk(t, host) }, func(t *testing.T) { c.freeDisk(t, host) }})
