@@ -51,6 +51,10 @@ func TestALockStartsAboveAllHosts(t *testing.T) {
 	above(node, "lock", "break", "--auto-approve")
 	f.DropKnown(unlisted.Name)
 	above(unlisted, "node", "remove", unlisted.Name, "--auto-approve")
+	f.Add(1)
+	copied := f.Hosts[len(f.Hosts)-1]
+	copied.CopyDisk(node)
+	above(copied, "reset", copied.Name, "--confirm=fleet")
 	above(node, "reset", node.Name, "--confirm=fleet", "--with-workloads")
 }
 

@@ -32,6 +32,8 @@ type Copy struct {
 	Sure bool
 	// SameID means that the copy has the original's machine-id.
 	SameID bool
+
+	epoch uint64 // of the fleet lock, on the copy
 }
 
 // copyFinder finds the copies among the probed hosts. Only a host with another name or address than it joined with
@@ -96,6 +98,7 @@ func (c copyFinder) leaveOut(ctx context.Context, all []suspect) (found bool) {
 			continue
 		}
 		found, c.Unreachable[e.Host] = true, e
+		e.Copy.epoch = epochOf(c.Probes[e.Host])
 		delete(c.Probes, e.Host)
 		if !slices.Contains(c.want.Reset, e.Host) {
 			c.Fleet.Disconnect(e.Host)

@@ -33,6 +33,11 @@ func (s *State) HostEpoch() (top uint64) {
 	for _, m := range s.Machines {
 		top = max(top, m.epoch)
 	}
+	for name := range s.Unreachable {
+		if c := s.Copy(name); c != nil {
+			top = max(top, c.epoch)
+		}
+	}
 	return top
 }
 
