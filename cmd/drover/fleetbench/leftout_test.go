@@ -54,6 +54,17 @@ func TestFullMasterIsLeftOut(t *testing.T) {
 	says(t, said(t, f, 69, "certs", "rotate", "encryption", "--auto-approve"), "make room")
 }
 
+// The etcd of a full master may answer between two crashes.
+func TestNoQuorumRestsOnAFullMaster(t *testing.T) {
+	t.Parallel()
+	f := settled(t, fleettest.Config{Masters: 3, Nodes: 1})
+	f.Host("kube-master-3").Full.Store(true)
+	says(t, said(t, f, 1, "node", "remove", "kube-master-2", "--auto-approve"), "cannot be removed", "kube-master-3: 0 KiB is free")
+	f.Host("kube-master-2").Machine.Edit(func(s *hosttest.State) { delete(s.Files, "/etc/systemd/system/etcd.service") })
+	out, _ := f.Command(drover, "apply", "--auto-approve").CombinedOutput()
+	says(t, string(out), "its etcd is not counted on")
+}
+
 func TestCopyUnderANewName(t *testing.T) {
 	t.Parallel()
 	f := peered(t, 1, 1)

@@ -49,7 +49,9 @@ func (a *Client) CanStopEtcd(ctx context.Context, master string) error {
 	defer client.Close()
 	s, err := client.Status(ctx)
 	if err == nil {
-		err = s.CanStop(master)
+		if err = s.CanStop(master); err == nil {
+			return s.Distrusting(a.Masters.leftOut).CanStop(master)
+		}
 		if !errors.Is(err, etcd.ErrNoQuorum) {
 			return err
 		}
@@ -64,6 +66,14 @@ func (a *Client) CanStopEtcd(ctx context.Context, master string) error {
 	}
 	// No member answers, for example because the certificates have expired, or too few do.
 	return fmt.Errorf("%w: %w", ErrOutOfService, err)
+}
+
+// leftOut returns an error for a master that the run leaves out.
+func (ms Masters) leftOut(name string) error {
+	if m, _ := ms.named(name); m.LeftOut {
+		return errors.New("the master is left out, so its etcd is not counted on")
+	}
+	return nil
 }
 
 // dialMember connects to a member through its own master. If that master is not connected, it uses

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -92,6 +93,16 @@ func (s Status) Promoting(id uint64) error {
 		}
 	}
 	return nil
+}
+
+// Distrusting returns s as if the members for which why returns an error did not answer. The etcd of a full master
+// may run between two crashes, and no quorum must rest on it.
+func (s Status) Distrusting(why func(name string) error) Status {
+	s.Members = slices.Clone(s.Members)
+	for i, m := range s.Members {
+		s.Members[i].Err = cmp.Or(m.Err, why(m.Name))
+	}
+	return s
 }
 
 // Quorum counts the voting members.

@@ -77,7 +77,13 @@ func (r *removing) checkMasters() error {
 		return nil
 	}
 	all := strings.Join(names, ", ")
-	status, members := r.in.Observed.Etcd.Status, r.in.Observed.Etcd.Members
+	members := r.in.Observed.Etcd.Members
+	status := r.in.Observed.Etcd.Status.Distrusting(func(name string) error {
+		if full := r.in.Observed.LeftOut(name); full != nil && full.Copy == nil {
+			return full
+		}
+		return nil
+	})
 	if err := r.in.Observed.Etcd.Disputed; err != nil {
 		return diag.WithFix(fmt.Errorf("%s cannot be removed: no quorum of etcd confirms its member list: %w", all, err),
 			"bring etcd's members back: `drover status` says how, and what to do if they are gone for good")
