@@ -62,21 +62,40 @@ func TestMembersThatDifferOrCannotStart(t *testing.T) {
 		says(t, said(t, f, 2, "status"), "`drover etcd recover --survivor kube-master-2`")
 		planned(t, "kube-master-2")
 	})
+	scene("one is damaged and one is gone", func(t *testing.T) {
+		fails("kube-master-2", "etcd.service", "panic: invalid database")
+		f.PowerOff("kube-master-3")
+		defer f.PowerOn("kube-master-3")
+		says(t, said(t, f, 69, "status"), "bring back kube-master-3 first", "`drover etcd recover --survivor kube-master-1 --lost kube-master-3`")
+	})
 	differ := func(t *testing.T) {
 		says(t, said(t, f, 2, "status"), "hold different data", "`drover etcd recover --survivor kube-master-1`", "`drover etcd recover --survivor kube-master-2`")
 		says(t, said(t, f, 1, "node", "remove", "kube-master-1", "--auto-approve"), "no master joins, leaves")
 		says(t, said(t, f, 1, "reset", "kube-master-1"), "no master joins, leaves")
+		says(t, said(t, f, 1, "certs", "rotate", "encryption", "--auto-approve"), "no master gets other keys")
 		says(t, planned(t, "kube-master-1"), "what only kube-master-2, kube-master-3 had")
 		says(t, planned(t, "kube-master-2"), "what only kube-master-1 had")
 	}
 	scene("one has noticed a difference", func(t *testing.T) {
 		fails("kube-master-1", "etcd.service", `{"level":"fatal","error":"1 found data inconsistency with peers"}`)
 		differ(t)
-		says(t, said(t, f, 0, "etcd", "snapshot"), "and no older one was pruned", "not compared: kube-master-1")
+		says(t, said(t, f, 0, "etcd", "snapshot"), "and no older one was pruned", "kube-master-1 (out of service)")
 	})
 	scene("none has noticed it", func(t *testing.T) {
 		f.PartEtcd("kube-master-1")
 		differ(t)
 		says(t, said(t, f, 0, "etcd", "snapshot"), "it holds the data of kube-master-1, and no older one was pruned")
+
+		edit := func(path string) {
+			f.Host("kube-master-2").Machine.Edit(func(s *hosttest.State) {
+				file := s.Files[path]
+				file.Content += "# edited\n"
+				s.Files[path] = file
+			})
+		}
+		edit("/etc/systemd/system/etcd.service")
+		says(t, said(t, f, 1, "apply", "--auto-approve"), "hold different data")
+		edit("/etc/kubernetes/pki/bundle.drover")
+		says(t, said(t, f, 1, "apply", "--auto-approve"), "no master gets other keys")
 	})
 }

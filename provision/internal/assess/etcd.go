@@ -44,21 +44,35 @@ func (r Result) sideFix(a etcd.Agreement) string {
 	var commands []string
 	for _, side := range a.Sides {
 		reached := slices.IndexFunc(side.Members, func(name string) bool { return identity.HasEtcdData(r.State.Probes[name]) })
-		commands = append(commands, "`drover etcd recover --survivor "+side.Members[max(reached, 0)]+"`")
+		if survivor := side.Members[max(reached, 0)]; !slices.Contains(r.awayMasters(), survivor) {
+			commands = append(commands, r.recovery("--survivor "+survivor))
+		}
 	}
-	return r.afterAllAreBack("restart no master, and choose whose data stay (see `drover help etcd`): " + strings.Join(commands, " or "))
+	return "restart no master, and " + r.afterAllAreBack("choose whose data stay (see `drover help etcd`): " + strings.Join(commands, " or "))
 }
 
-// afterAllAreBack adds to the advice of a recovery what it needs if masters are unreachable.
-func (r Result) afterAllAreBack(fix string) string {
-	away := slices.DeleteFunc(inventory.Names(r.Cluster.KubeMasters), func(name string) bool {
-		_, probed := r.State.Probes[name] // a full master is left out, and not lost
+// awayMasters returns the masters that are unreachable. A full one is left out, and not lost.
+func (r Result) awayMasters() []string {
+	return slices.DeleteFunc(inventory.Names(r.Cluster.KubeMasters), func(name string) bool {
+		_, probed := r.State.Probes[name]
 		return probed || r.Unreachable[name] == nil
 	})
-	if len(away) == 0 {
-		return fix
+}
+
+// recovery returns the command with these flags, which gives up the masters that are unreachable.
+func (r Result) recovery(flags string) string {
+	if away := r.awayMasters(); len(away) > 0 {
+		flags += " --lost " + strings.Join(away, " ")
 	}
-	return fmt.Sprintf("bring back %s first or, if gone for good, add --lost %s to the command; %s", strings.Join(away, ", "), strings.Join(away, " "), fix)
+	return "`drover etcd recover " + flags + "`"
+}
+
+// afterAllAreBack puts before the advice of a recovery that it is better to bring unreachable masters back.
+func (r Result) afterAllAreBack(fix string) string {
+	if away := r.awayMasters(); len(away) > 0 {
+		return fmt.Sprintf("bring back %s first; `drover status` then has other advice. Only if gone for good: %s", strings.Join(away, ", "), fix)
+	}
+	return fix
 }
 
 // brokenMember returns the fault of a master in State.Etcd.Broken.
@@ -68,37 +82,43 @@ func (r Result) brokenMember(name string) EtcdFault {
 	sound := slices.DeleteFunc(inventory.Names(r.Cluster.KubeMasters), func(name string) bool {
 		return e.Broken[name].DataLost() || r.Unreachable[name] == nil && !identity.HasEtcdData(r.State.Probes[name])
 	})
+	reached := slices.DeleteFunc(slices.Clone(sound), func(name string) bool { return slices.Contains(r.awayMasters(), name) })
 	switch voters := cmp.Or(e.Status.Quorum().Voters, len(r.Cluster.KubeMasters)); {
 	case e.Agreement.Differs():
 		f.Fix = r.sideFix(e.Agreement)
 	case e.Disputed == nil:
 		f.Fix = evidence.RejoinFix(name)
-	case 2*len(sound) > voters:
+	case 2*len(reached) > voters:
 		f.Fix = "bring back the other members of etcd first; `drover status` then names the commands for this one"
-	case len(sound) == 0:
-		f.Recovers, f.Fix = true, "no master has usable data: `drover etcd recover --from FILE --identity KEY --survivor "+name+"` restores a backup"
+	case len(reached) == 0:
+		f.Recovers, f.Fix = true, r.afterAllAreBack("no master that answers has usable data: "+r.recovery("--from FILE --identity KEY --survivor "+name)+" restores a backup")
 	default:
 		index := map[string]uint64{}
 		for _, m := range e.Status.Members {
 			index[m.Name] = m.RaftIndex
 		}
-		newest := slices.MaxFunc(sound, func(a, b string) int { return cmp.Compare(index[a], index[b]) })
-		f.Recovers, f.Fix = true, r.afterAllAreBack("too few members are left for a quorum: `drover etcd recover --survivor "+newest+"` goes on with that master's data")
-		if len(sound) > 1 && slices.ContainsFunc(sound, func(name string) bool { return index[name] == 0 }) {
-			f.Fix = "start etcd on " + strings.Join(sound, ", ") + " first, so that `drover status` can tell which has the newest data; if that fails, " + f.Fix
+		newest := slices.MaxFunc(reached, func(a, b string) int { return cmp.Compare(index[a], index[b]) })
+		f.Recovers, f.Fix = true, r.afterAllAreBack("too few members are left for a quorum: "+r.recovery("--survivor "+newest)+" goes on with that master's data")
+		if len(reached) > 1 && slices.ContainsFunc(reached, func(name string) bool { return index[name] == 0 }) {
+			f.Fix = "start etcd on " + strings.Join(reached, ", ") + " first, so that `drover status` can tell which has the newest data; if that fails, " + f.Fix
 		}
 	}
 	return f
 }
 
-// refuseWhileDiffering refuses to add, remove or upgrade members of etcd while they hold different data.
+// refuseWhileDiffering refuses to add, remove or upgrade members of etcd while they hold different data. Nor does it
+// let keys be replaced then: each side may need its own to read its Secrets.
 func refuseWhileDiffering(r Result) error {
 	e := r.State.Etcd
 	goes := func(m etcd.MemberStatus) bool {
 		return r.Scope.Leaves(m.Name) || slices.Contains(r.Scope.Reset, m.Name)
 	}
-	if !e.Agreement.Differs() || len(r.Joining) == 0 && r.Scope.Upgrade == nil && !slices.ContainsFunc(e.Status.Members, goes) {
-		return nil
+	switch {
+	case !e.Agreement.Differs():
+	case len(r.Joining) > 0 || r.Scope.Upgrade != nil || slices.ContainsFunc(e.Status.Members, goes):
+		return diag.WithFix(fmt.Errorf("no master joins, leaves or is upgraded while %s", e.Agreement), r.sideFix(e.Agreement))
+	case r.Scope.Rotates != "" || r.State.KeysDiffer():
+		return diag.WithFix(fmt.Errorf("no master gets other keys while %s", e.Agreement), r.sideFix(e.Agreement))
 	}
-	return diag.WithFix(fmt.Errorf("no master joins, leaves or is upgraded while %s", e.Agreement), r.sideFix(e.Agreement))
+	return nil
 }

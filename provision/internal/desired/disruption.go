@@ -12,9 +12,14 @@ import (
 )
 
 // canStopEtcd returns the check that runs before etcd on a master is restarted: etcd must keep its quorum without
-// that member.
+// that member. And the members must not differ: at its start, one may take the data of the other side.
 func canStopEtcd(master string) func(context.Context, resource.Env) error {
 	return func(ctx context.Context, w resource.Env) error {
+		if s, err := w.Cluster.EtcdStatus(ctx); err == nil && len(s.Members) > 1 && s.Quorum().Has() {
+			if members := cluster.CompareEtcd(ctx, w.Cluster, s); members.Differs() {
+				return fmt.Errorf("%s; `drover status` says how to keep one side", members)
+			}
+		}
 		return waitForReplicas(ctx, func(ctx context.Context) error { return w.Cluster.CanStopEtcd(ctx, master) })
 	}
 }

@@ -12,8 +12,6 @@ type Agreement struct {
 	Sides []Side
 	// Skipped names the members that were not asked: those that do not answer, and learners, which tell no hash.
 	Skipped []string
-	// VoterSkipped means that one of them is no learner. It may be down because its data differ.
-	VoterSkipped bool
 	// Err says why members that answer could not be compared.
 	Err error
 }
@@ -40,8 +38,8 @@ func (s Side) String() string {
 // Differs reports whether members are known to hold different data.
 func (a Agreement) Differs() bool { return len(a.Sides) > 1 }
 
-// InDoubt reports whether members differ, or a voting member was not compared.
-func (a Agreement) InDoubt() bool { return a.Differs() || a.Err != nil || a.VoterSkipped }
+// InDoubt reports whether members differ, or some that answer could not be compared.
+func (a Agreement) InDoubt() bool { return a.Differs() || a.Err != nil }
 
 // Confirms reports whether these members are known to hold the same data, and no other is known to differ.
 func (a Agreement) Confirms(names []string) bool {

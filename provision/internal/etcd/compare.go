@@ -49,7 +49,7 @@ func (c *Client) Compare(ctx context.Context, s Status) (a Agreement) {
 	var all []*witness
 	for _, m := range s.Members {
 		if m.Learner || !m.Answers() {
-			a.Skipped, a.VoterSkipped = append(a.Skipped, m.String()), a.VoterSkipped || !m.Learner
+			a.Skipped = append(a.Skipped, m.String())
 			continue
 		}
 		one, err := c.open(m.ClientURLs[0])

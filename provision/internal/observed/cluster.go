@@ -39,7 +39,8 @@ func (c *collector) askCluster(ctx context.Context) {
 	}
 	c.askMembers(ctx, access)
 	machineFinder{c}.askMachines(ctx)
-	etcdFinder{c}.ask(ctx, access, c.mastersJoin() || len(c.mastersLeave()) > 0 || c.want.Upgrade != nil || c.want.Defragments || c.want.Recover != nil)
+	etcdFinder{c}.ask(ctx, access, c.mastersJoin() || len(c.mastersLeave()) > 0 || c.want.Upgrade != nil || c.want.Defragments || c.want.Recover != nil ||
+		c.want.Rotates != "" || c.KeysDiffer())
 	if len(c.mastersLeave()) > 0 {
 		c.API.Serving = c.serving(ctx)
 	}

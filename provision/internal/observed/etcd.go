@@ -11,6 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/evidence"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/trust"
 )
 
 // etcdFinder collects what State.Etcd says about the members' data.
@@ -72,6 +73,17 @@ func (c etcdFinder) broken(ctx context.Context) map[string]evidence.EtcdCause {
 	return found
 }
 
+// KeysDiffer reports whether the masters hold different keys. An apply then gives all of them the newest.
+func (s *State) KeysDiffer() bool {
+	seals := map[string]bool{}
+	for _, name := range s.Masters {
+		if seal := s.Probes[name].Texts[trust.Seal().Path]; seal != "" {
+			seals[seal] = true
+		}
+	}
+	return len(seals) > 1
+}
+
 // CompareEtcd compares etcd's members for a command that collects nothing else. It uses no master in leftOut.
 func (s Source) CompareEtcd(ctx context.Context, leftOut map[string]error) etcd.Agreement {
 	masters := slices.DeleteFunc(slices.Clone(s.Cluster.KubeMasters), func(m inventory.Host) bool { return leftOut[m.Name] != nil })
@@ -89,7 +101,13 @@ func (s Source) CompareEtcd(ctx context.Context, leftOut map[string]error) etcd.
 		if err != nil {
 			return etcd.Agreement{Err: err}
 		}
-		return cluster.CompareEtcd(ctx, access, status)
+		a := cluster.CompareEtcd(ctx, access, status)
+		for _, m := range masters { // a member that has found a difference itself does not start
+			if slices.Contains(a.Skipped, m.Name) && evidence.Etcd(ctx, s.Fleet.Reader(m.Name)) == evidence.EtcdDiffers {
+				a = a.Apart(m.Name)
+			}
+		}
+		return a
 	}
 	return etcd.Agreement{Err: failed}
 }
