@@ -96,8 +96,11 @@ func (m RegistryMirror) file() (File, error) {
 		}
 	}
 	text, err := render("hosts.toml", struct{ Server, Mirror string }{server, mirror})
-	return File{ContainerdCertsDir + "/" + m.Registry + "/hosts.toml", 0o644, text, Nothing}, err
+	return File{MirrorPath(m.Registry), 0o644, text, Nothing}, err
 }
+
+// MirrorPath returns the file in which containerd looks for the mirror of a registry.
+func MirrorPath(registry string) string { return ContainerdCertsDir + "/" + registry + "/hosts.toml" }
 
 // list formats words as a TOML array of strings.
 func list(words ...string) string { return "['" + strings.Join(words, "', '") + "']" }
