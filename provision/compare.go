@@ -56,7 +56,7 @@ func states(ctx context.Context, source observed.Source, found assess.Result, wa
 				if i < 0 || ctx.Err() != nil {
 					return context.Cause(ctx)
 				}
-				if state, ok := wanted.Known[items[i].ID]; ok { // an API object that was already fetched
+				if state, ok := wanted.Known[items[i].ID]; ok {
 					states[i] = state
 					continue
 				}

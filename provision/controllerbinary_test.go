@@ -4,13 +4,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/trust"
 )
 
 // A drover for another platform installs no controller, keeps those that are there, and says what to do.
@@ -21,7 +25,7 @@ func TestControllerWithoutABinary(t *testing.T) {
 	}
 	client := NewClient(c, Options{Controller: Binary{Version: "v1.2.0"}})
 	defer client.Close()
-	w, err := newRendering(client, observed.Whole(c))
+	keys, err := trust.Generate(time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,16 +38,13 @@ func TestControllerWithoutABinary(t *testing.T) {
 			Files: map[string]facts.File{"/opt/drover/drover-controller/current": {Link: version}},
 		}
 	}
-	w.State = &observed.State{Probes: probes}
+	w := client.rendering(assess.Result{Cluster: c, Scope: observed.Whole(c), State: &observed.State{Probes: probes, Access: &cluster.Client{Bundle: keys}}})
 	warnings := w.controllerWarnings()
 	if len(warnings) != 2 || !strings.Contains(warnings[0], "not installed on "+masters[2]) ||
 		!strings.Contains(warnings[1], "older version on "+masters[0]+". ") || !strings.Contains(warnings[1], "DROVER_CONTROLLER") {
 		t.Errorf("warnings: %q", warnings)
 	}
-	if w.isAsAssumed() {
-		t.Error("the first rendering is used, which has a controller on each master")
-	}
-	rs, err := desired.Hosts(w.inputs(map[string]error{}))
+	rs, err := desired.Hosts(w.inputs())
 	if err != nil {
 		t.Fatal(err)
 	}

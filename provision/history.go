@@ -18,7 +18,7 @@ type Run = history.Run
 func History(ctx context.Context, c *inventory.Cluster, o Options) (runs []Run, running string, unreachable map[string]error) {
 	client := NewClient(c, o)
 	defer client.Close()
-	unreachable = client.fleet.ConnectAll(ctx, c.KubeMasters, nil, nil)
+	unreachable = client.fleet.ConnectAll(ctx, c.KubeMasters, nil)
 	masters := client.fleet.Names()
 	runs, errs := observed.ReadRuns(ctx, client.fleet, masters)
 	if state := client.showLock(ctx, unreachable); state.Held {

@@ -34,7 +34,7 @@ func DraftInventory(ctx context.Context, r DraftRequest, o Options) (d Draft, un
 		how.Address, how.Become = name, "" // no sudo: gathering these facts needs no root
 		hosts = append(hosts, inventory.Host{Name: name, SSH: how})
 	}
-	unreachable = s.Fleet.ConnectAll(ctx, hosts, nil, nil)
+	unreachable = s.Fleet.ConnectAll(ctx, hosts, nil)
 	seen, failed := readiness.SurveyHosts(ctx, s, inventory.Names(hosts))
 	maps.Copy(unreachable, failed)
 	in := draft.Inputs{Cluster: r.Cluster, Masters: r.Masters, SSH: r.SSH}

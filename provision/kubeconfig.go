@@ -118,13 +118,11 @@ const othersLimit = 2 * time.Second
 // probeMasters reads from each master, over SSH, which cluster it belongs to. It returns the answers and the errors
 // of the unreachable masters.
 func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snapshot, map[string]error) {
-	known := make(chan struct{}) // closed at once, so that each probe starts as soon as it is connected
-	close(known)
 	probing, enough := context.WithCancel(ctx)
 	defer enough()
 	var mu sync.Mutex
 	seen := map[string]facts.Snapshot{}
-	unreachable := s.Fleet.ConnectAll(probing, s.Cluster.KubeMasters, func(string) <-chan struct{} { return known }, func(ctx context.Context, h fleet.Reader) error {
+	unreachable := s.Fleet.ConnectAll(probing, s.Cluster.KubeMasters, func(ctx context.Context, h fleet.Reader) error {
 		snap, err := facts.Probe(ctx, h, identity.Scope())
 		if err != nil {
 			return err

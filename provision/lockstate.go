@@ -26,7 +26,7 @@ type LockState struct {
 
 // ReadLock connects to the masters and reads the lock. It changes nothing and needs no cluster.
 func (c *Client) ReadLock(ctx context.Context) LockState {
-	s := LockState{Cluster: c.cluster.Name, unconnected: c.fleet.ConnectAll(ctx, c.cluster.KubeMasters, nil, nil)}
+	s := LockState{Cluster: c.cluster.Name, unconnected: c.fleet.ConnectAll(ctx, c.cluster.KubeMasters, nil)}
 	s.recovery = c.recovery(ctx, s.unconnected)
 	s.State, s.Unreachable = s.lockMasters(c).Show(ctx), maps.Clone(s.unconnected)
 	maps.Copy(s.Unreachable, s.Failed)
@@ -49,7 +49,7 @@ func (c *Client) showLock(ctx context.Context, unreachable map[string]error) loc
 // ConnectAll connects to all hosts, so that Lock.Fence reaches them. It returns s with the connection errors
 // added.
 func (c *Client) ConnectAll(ctx context.Context, s LockState) LockState {
-	s.unconnected = c.fleet.ConnectAll(ctx, c.cluster.Hosts(), nil, nil)
+	s.unconnected = c.fleet.ConnectAll(ctx, c.cluster.Hosts(), nil)
 	return s
 }
 

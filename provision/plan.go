@@ -16,6 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/apply"
 	"github.com/droverctl/drover/provision/plan"
@@ -52,10 +53,11 @@ type ProbeInterruptedError = observed.InterruptedError
 // compares the two. It changes nothing. It fails if the hosts must not be changed. If only the comparison
 // fails, it returns both the error and a plan with the warnings.
 func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error) {
-	found, render, err := c.observe(ctx, o, false)
+	found, err := c.observe(ctx, o, false)
 	if err != nil {
 		return nil, err
 	}
+	render := c.rendering(found)
 	proposal, err := c.propose(ctx, o, found, render)
 	if err != nil {
 		return nil, err
@@ -76,18 +78,22 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error)
 // Inspect observes the cluster for a read-only command such as `drover status`. Conditions under which Plan would
 // fail, because the hosts must not be changed, are part of the result and not an error.
 func (c *Client) Inspect(ctx context.Context) (*status.Observation, error) {
-	found, render, err := c.observe(ctx, apply.Operation{}, true)
+	found, err := c.observe(ctx, apply.Operation{}, true)
 	if err != nil {
 		return nil, err
 	}
-	proposal, err := c.propose(ctx, apply.Operation{}, found, render)
-	if err != nil {
-		return nil, err
+	render := c.rendering(found)
+	var wanted resource.Set
+	if found.CannotPlan == nil {
+		wanted, found.CannotPlan = render.all(ctx)
+	}
+	if found.CannotPlan != nil {
+		wanted = render.ofHosts()
 	}
 	return &status.Observation{
-		Result: found, Source: c.source(found.Cluster), Wanted: proposal.Wanted,
+		Result: found, Source: c.source(found.Cluster), Wanted: wanted,
 		Compare: func(ctx context.Context) (plan.Plan, error) {
-			changes, _, err := compare(ctx, c.source(found.Cluster), found, proposal.Wanted)
+			changes, _, err := compare(ctx, c.source(found.Cluster), found, wanted)
 			return changes, err
 		},
 	}, nil
@@ -95,35 +101,38 @@ func (c *Client) Inspect(ctx context.Context) (*status.Observation, error) {
 
 // observe reads the state of the hosts that an operation affects. If the result shows that the operation affects
 // further hosts, it starts again with those included. With inspect, reasons to refuse a change are part of the
-// result, not errors. The returned rendering builds the desired resources from the inventory.
-func (c *Client) observe(ctx context.Context, o operation.Operation, inspect bool) (assess.Result, *rendering, error) {
+// result, not errors.
+func (c *Client) observe(ctx context.Context, o operation.Operation, inspect bool) (assess.Result, error) {
 	c.closeAPI()
 	scope := o.Scope(c.cluster, c.last)
-	render, err := newRendering(c, scope)
+	keys, err := trust.Generate(c.options.Now()) // for a new cluster; Collect replaces them with those of one that exists
 	if err != nil {
-		return assess.Result{}, nil, err
+		return assess.Result{}, err
 	}
-	resets, err := render.resets()
+	reads, err := c.reads(scope)
 	if err != nil {
-		return assess.Result{}, nil, err
+		return assess.Result{}, err
+	}
+	resets, err := c.resets(scope, keys)
+	if err != nil {
+		return assess.Result{}, err
 	}
 	widens := func(s *observed.State) bool { return !scope.Covers(o.Scope(c.cluster, s)) }
 	state, err := c.source(c.cluster).Collect(ctx, observed.Request{
-		Scope: scope, Installed: resets, Keys: render.bundle, Inspect: inspect, Health: c.options.Health, Widens: widens,
-		Wanted: func() resource.Set { return render.beforeProbes(ctx) },
+		Scope: scope, Reads: reads, Installed: resets, Keys: keys, Inspect: inspect, Health: c.options.Health, Widens: widens,
 	})
 	if err != nil {
-		return assess.Result{}, nil, err
+		return assess.Result{}, err
 	}
 	c.last = state
 	found, err := assess.Observation(assess.Request{
 		Cluster: c.cluster, Scope: scope, State: state, Inspect: inspect, Health: c.options.Health, Now: c.options.Now(),
-		Renderable: func(found assess.Result) error { return render.afterProbes(ctx, found) },
+		Renderable: func(found assess.Result) error { return c.rendering(found).possible(ctx) },
 	})
 	if err == nil && widens(state) {
 		return c.observe(ctx, o, inspect)
 	}
-	return found, render, err
+	return found, err
 }
 
 // propose asks the operation for the wanted state.
@@ -131,14 +140,11 @@ func (c *Client) propose(ctx context.Context, o operation.Operation, found asses
 	if err := found.RequireAPI(); err != nil {
 		return nil, fleet.WithUnreachable(found.Unreachable, err)
 	}
-	if found.CannotPlan != nil { // `drover status` still needs the desired resources of the hosts
-		return &operation.Proposal{Wanted: render.wanted}, nil
-	}
 	in := operation.Input{
 		Cluster: found.Cluster, Observed: found.State, Unreachable: found.Unreachable,
 		Removal: removal.Inputs{Now: c.options.Now, Host: c.reader, Wiped: c.hostWasReset},
 	}
-	if in.Desired, err = render.final(ctx, found); err != nil {
+	if in.Desired, err = render.renderer(ctx); err != nil {
 		return nil, err
 	}
 	proposal, err := o.Plan(in)

@@ -66,7 +66,7 @@ func ReadSupport(ctx context.Context, c *inventory.Cluster, o Options, r Support
 	if client.last != nil {
 		maps.Copy(unreachable, client.last.Unreachable)
 	} else { // the inspection ended before its probes
-		unreachable = client.fleet.ConnectAll(ctx, c.Hosts(), nil, nil)
+		unreachable = client.fleet.ConnectAll(ctx, c.Hosts(), nil)
 	}
 	for _, name := range slices.Sorted(maps.Keys(unreachable)) {
 		s.gap("the state of "+name, unreachable[name])

@@ -1,14 +1,17 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/reset"
@@ -17,86 +20,47 @@ import (
 	"github.com/droverctl/drover/provision/internal/versions"
 )
 
-// rendering builds the desired resources from the inventory for one plan. They are needed twice: before the
-// hosts are probed (their state is read over SSH), to know which paths to read, and afterwards, for the plan
-// itself. The first result is reused if the probes found nothing that changes it.
+// reads returns what the probe of each host must read for the resources that will be rendered for it.
+func (c *Client) reads(scope observed.Scope) (func(name string) facts.Scope, error) {
+	node, nodeErr := desired.Reads(c.cluster, inventory.RoleNode, c.options.Verify)
+	master, masterErr := desired.Reads(c.cluster, inventory.RoleMaster, c.options.Verify)
+	balancer, masters := desired.BalancerReads(c.cluster), inventory.Names(c.cluster.KubeMasters)
+	return func(name string) facts.Scope {
+		switch {
+		case scope.Leaves(name):
+		case scope.Targets[name] && slices.Contains(masters, name):
+			return master
+		case scope.Targets[name]:
+			return node
+		case len(scope.Targets) == 0 && len(scope.Leaving) > 0: // a removal changes only the load balancers of the others
+			return balancer
+		}
+		return facts.Scope{}
+	}, cmp.Or(nodeErr, masterErr)
+}
+
+// rendering turns what was observed into the inputs from which package desired renders the inventory.
 type rendering struct {
-	assess.Result // before the probes, only Cluster and Scope are set and State is empty
-	client        *Client
-	bundle        *trust.Bundle // new CAs and keys; replaced by the cluster's own if it exists
-	rendered      desired.Renderings
-	wanted        resource.Set // the first result
-	err           error        // why wanted lacks releases and API objects
+	assess.Result
+	client  *Client
+	members map[string]facts.Snapshot // the probes of the hosts that have joined the cluster
 }
 
-func newRendering(c *Client, scope observed.Scope) (*rendering, error) {
-	bundle, err := trust.Generate(c.options.Now())
-	return &rendering{Result: assess.Result{Cluster: c.cluster, Scope: scope, State: &observed.State{}}, client: c, bundle: bundle}, err
+func (c *Client) rendering(found assess.Result) *rendering {
+	members := maps.Clone(found.State.Probes)
+	maps.DeleteFunc(members, func(_ string, probe facts.Snapshot) bool { return !versions.IsMember(found.Cluster, probe) })
+	return &rendering{Result: found, client: c, members: members}
 }
 
-// beforeProbes renders the desired resources from the inventory alone. They determine what the probes read.
-func (w *rendering) beforeProbes(ctx context.Context) resource.Set {
-	if !w.Scope.Changes() {
-		return resource.Set{}
-	}
-	if w.wanted, w.err = w.assumed(ctx); w.err != nil {
-		w.wanted = w.assumedOfHosts() // not fatal yet: afterProbes retries if the cluster runs other versions
-	}
-	return w.wanted
-}
-
-// afterProbes renders again if the cluster has other versions than assumed. It returns why rendering failed.
-func (w *rendering) afterProbes(ctx context.Context, found assess.Result) error {
-	// found.Cluster is a modified copy of the inventory if the running versions differ, so the pointers are
-	// compared.
-	otherVersions := found.Cluster != w.Cluster
-	w.Result, w.wanted.Known = found, found.State.API.Objects
-	if otherVersions {
-		w.rendered = desired.Renderings{}
-		w.beforeProbes(ctx)
-	}
-	return w.err
-}
-
-// final returns the renderer from which the operation gets its desired resources, using the results of the probes.
-func (w *rendering) final(ctx context.Context, found assess.Result) (desired.Renderer, error) {
-	w.Result = found
-	return w.renderer(ctx, found.Unreachable)
-}
-
-// assumed renders the resources as far as they are known before the probes.
-func (w *rendering) assumed(ctx context.Context) (resource.Set, error) {
-	r, err := w.renderer(ctx, nil)
-	if err != nil {
-		return resource.Set{}, err
-	}
-	// Targets are the hosts to reconcile with the inventory. A pure removal has none.
-	if len(w.Scope.Targets) > 0 {
-		return r.All()
-	}
-	lists, probed := r.Inputs, w.Scope.Names() // a removal changes only the load balancers and peerings
-	lists.Unreachable = func(name string) bool { return !probed[name] }
-	rs, err := desired.Balancers(lists)
-	return resource.Set{}.With(rs...).With(desired.Peerings(r.Inputs)...), err
-}
-
-// assumedOfHosts is the fallback if assumed fails. It renders only the hosts' resources, which need neither the
-// digests of releases nor Calico's manifest.
-func (w *rendering) assumedOfHosts() resource.Set {
-	rs, _ := desired.Hosts(w.inputs(nil)) // the full rendering reports errors
-	return resource.Set{}.With(rs...)
-}
-
-// renderer returns a renderer for the hosts that may change and for the cluster-wide resources. away holds the
-// unreachable hosts, and is nil before the probes.
-func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desired.Renderer, err error) {
-	r.Inputs = w.inputs(away)
+// renderer returns a renderer for the hosts that may change and for the cluster-wide resources.
+func (w *rendering) renderer(ctx context.Context) (r desired.Renderer, err error) {
+	r.Inputs = w.inputs()
 	// The command covers only some hosts. The others are treated as unreachable, so they get no resources.
 	if w.Scope.Partial(w.Cluster) {
 		r.Only = func(name string) bool { return w.Scope.Targets[name] }
 		r.Unreachable = func(name string) bool {
 			_, known := w.Cluster.Host(name) // not a BIG-IP or the cluster
-			return away[name] != nil || known && !w.Scope.Targets[name]
+			return w.Unreachable[name] != nil || known && !w.Scope.Targets[name]
 		}
 	}
 	if len(w.Scope.Targets) == 0 {
@@ -104,52 +68,60 @@ func (w *rendering) renderer(ctx context.Context, away map[string]error) (r desi
 		return r, nil
 	}
 	r.Lock, r.CalicoManifest, err = w.artifacts(ctx)
-	// Reuse the first rendering if it is still valid. That needs a complete lock file (the pinned digests of
-	// releases), because missing digests are taken from the hosts.
-	if away != nil && w.isAsAssumed() && r.Lock.Check(artifact.All(w.Cluster)) == nil {
-		r.Before = &w.wanted
-	}
 	return r, err
 }
 
-// isAsAssumed reports whether the first rendering is still valid. That requires a run on all hosts with none
-// unreachable, no master joining, no machine leaving or replaced, no members missing from the inventory (Kept), no
-// kubelet reservations, and the same versions on all hosts, for which the flags are written. It is always false for an upgrade, whose systemd units
-// must be rendered with rollback enabled even if an interrupted run has already switched every program.
-func (w *rendering) isAsAssumed() bool {
-	if none, _ := w.withoutController(); len(none) > 0 { // the first rendering has a controller on each master
-		return false
+// possible returns why the targets cannot be rendered: the lock file lacks a digest, or Calico's manifest cannot be had.
+func (w *rendering) possible(ctx context.Context) (err error) {
+	if len(w.Scope.Targets) > 0 {
+		_, _, err = w.artifacts(ctx)
 	}
-	if len(w.reinstalled()) > 0 {
-		return false
+	return err
+}
+
+// all returns all that the inventory asks for.
+func (w *rendering) all(ctx context.Context) (resource.Set, error) {
+	r, err := w.renderer(ctx)
+	if err != nil {
+		return resource.Set{}, err
 	}
-	if w.State.Etcd.Recovery.Latest.Number > 0 || len(w.bundle.Rotations()) > 0 { // the first rendering knows of neither
-		return false
-	}
-	return w.Scope.Upgrade == nil && len(w.Unreachable)+len(w.Joining)+len(w.Scope.Leaving)+len(w.Scope.Replaced) == 0 && w.Kept.Empty() &&
-		!w.Scope.Partial(w.Cluster) && !w.Cluster.Capacity.Reserves() && !versions.Mixed(w.Cluster, w.State.Probes) &&
-		versions.IsPatch(w.Cluster.Kubernetes, w.client.cluster.Kubernetes) && versions.IsPatch(w.Cluster.Etcd.Version, w.client.cluster.Etcd.Version)
+	all, err := r.All()
+	return all.WithCalicoRules(w.State.Probes), err
+}
+
+// ofHosts returns the resources of all hosts, as far as the inventory alone tells them. They need neither the digests of
+// releases nor Calico's manifest. They show what a host should have, and are not fit for a plan.
+func (w *rendering) ofHosts() resource.Set {
+	rs, _ := desired.Hosts(w.client.bareInputs(w.Cluster, w.State.Access.Bundle)) // Result.CannotPlan has an error already
+	return resource.Set{}.With(rs...)
+}
+
+// bareInputs returns the inputs of package desired for hosts of which nothing is known.
+func (c *Client) bareInputs(of *inventory.Cluster, keys *trust.Bundle) desired.Inputs {
+	return desired.Inputs{Cluster: of, Bundle: keys, Now: c.options.Now, Unreachable: func(string) bool { return false }}
 }
 
 // inputs returns the inputs of package desired.
-func (w *rendering) inputs(away map[string]error) desired.Inputs {
-	recovery := w.State.Etcd.Recovery
-	in := desired.Inputs{
-		Cluster: w.Scope.Remaining(w.Cluster), Bundle: w.bundle, Kept: w.Kept,
-		Joins:       desired.Joins{Joining: w.Joining, StaleLearners: w.StaleLearners, Recovery: recovery.Latest, Returned: recovery.Returned},
-		Now:         w.client.options.Now,
+func (w *rendering) inputs() desired.Inputs {
+	recovery, options := w.State.Etcd.Recovery, w.client.options
+	interrupted := map[string]bool{}
+	for name, probe := range w.State.Probes {
+		interrupted[name] = versions.Interrupted(w.Cluster, probe)
+	}
+	return desired.Inputs{
+		Cluster: w.Scope.Remaining(w.Cluster), Bundle: w.State.Access.Bundle, Kept: w.Kept,
+		Joins: desired.Joins{
+			Joining: w.Joining, StaleLearners: w.StaleLearners, Reinstalled: w.reinstalled(), Recovery: recovery.Latest, Returned: recovery.Returned,
+		},
+		Releases: desired.Releases{
+			Verify: options.Verify, Controller: options.Controller, Upgrade: w.Scope.Upgrade != nil, Declared: w.client.cluster,
+			Installed: w.installed, Interrupted: func(name string) bool { return interrupted[name] },
+		},
 		NewCluster:  func() bool { return w.State.Phase != identity.Existing },
-		Unreachable: func(name string) bool { return away[name] != nil }, Rendered: &w.rendered,
-		Releases: desired.Releases{Verify: w.client.options.Verify, Controller: w.client.options.Controller},
-		Run:      w.client.runID,
+		Unreachable: func(name string) bool { return w.Unreachable[name] != nil },
+		Machine:     func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory },
+		Now:         options.Now, Run: w.client.runID, Rendered: &desired.Renderings{},
 	}
-	if away != nil { // after the probes
-		in.Machine = func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory }
-		in.Installed, in.Upgrade, in.Declared = w.installed, w.Scope.Upgrade != nil, w.client.cluster
-		in.Reinstalled = w.reinstalled()
-		in.Interrupted = func(name string) bool { return versions.Interrupted(w.Cluster, w.State.Probes[name]) }
-	}
-	return in
 }
 
 // reinstalled returns the workers that have a Node of an earlier installation, and an empty machine.
@@ -164,10 +136,7 @@ func (w *rendering) reinstalled() (names []string) {
 
 // installed returns the version of a program that a member of the cluster has, and the digest of its release.
 func (w *rendering) installed(name, program string) (version, digest string) {
-	if host := w.State.Probes[name]; versions.IsMember(w.Cluster, host) {
-		return versions.Installed(host, program)
-	}
-	return "", ""
+	return versions.Installed(w.members[name], program)
 }
 
 // artifacts returns the lock file, which pins the digest of each release, and Calico's manifest, which is the
@@ -177,12 +146,13 @@ func (w *rendering) artifacts(ctx context.Context) (artifact.Lock, []byte, error
 	if err != nil {
 		return lock, nil, err
 	}
-	if err = lock.Check(artifact.All(w.Cluster)); err != nil {
+	unwritten := w.Cluster != w.client.cluster // some versions are the cluster's, not the inventory's
+	if err = lock.Check(artifact.All(w.Cluster)); err != nil && unwritten {
 		err = lock.Check(w.installs())
 	}
 	if err != nil {
 		if missing := (*artifact.MissingError)(nil); errors.As(err, &missing) {
-			missing.Unwritten = w.Cluster != w.client.cluster // some versions are the cluster's, not the inventory's
+			missing.Unwritten = unwritten
 		}
 		return lock, nil, err
 	}
@@ -224,17 +194,17 @@ func (w *rendering) locked() artifact.Lock {
 }
 
 // resets returns what drover may have installed on a host, by its name. It is nil unless hosts are reset.
-func (w *rendering) resets() (func(name string) reset.Host, error) {
-	if len(w.Scope.Reset) == 0 {
+func (c *Client) resets(scope observed.Scope, keys *trust.Bundle) (func(name string) reset.Host, error) {
+	if len(scope.Reset) == 0 {
 		return nil, nil
 	}
-	all, err := desired.Installed(desired.Inputs{Cluster: w.Cluster, Bundle: w.bundle, Now: w.client.options.Now, Unreachable: func(string) bool { return false }})
+	all, err := desired.Installed(c.bareInputs(c.cluster, keys))
 	if err != nil {
 		return nil, err
 	}
 	return func(name string) reset.Host {
-		h := reset.Of(name, all, w.Cluster)
-		h.WithBackups = w.Scope.WithBackups
+		h := reset.Of(name, all, c.cluster)
+		h.WithBackups = scope.WithBackups
 		return h
 	}, nil
 }

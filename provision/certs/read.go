@@ -18,11 +18,9 @@ import (
 func Read(ctx context.Context, c *inventory.Cluster, o fleet.Options) Report {
 	source := observed.ReadOnly(c, o)
 	defer source.Fleet.Close()
-	ready := make(chan struct{})
-	close(ready)
 	var mu sync.Mutex
 	seen := map[string]found{}
-	unreachable := source.Fleet.ConnectAll(ctx, c.Hosts(), func(string) <-chan struct{} { return ready }, func(ctx context.Context, r fleet.Reader) error {
+	unreachable := source.Fleet.ConnectAll(ctx, c.Hosts(), func(ctx context.Context, r fleet.Reader) error {
 		h, _ := c.Host(r.Name())
 		f, err := look(ctx, r, script(h, ""))
 		if err != nil {

@@ -108,7 +108,7 @@ func mayHavePassword(c *inventory.Cluster, seen []Facts) []string {
 // surveyAll connects to all hosts of the inventory and gathers their facts.
 func (s surveyor) surveyAll(ctx context.Context) Survey {
 	hosts := s.Cluster.Hosts()
-	unreachable := s.Fleet.ConnectAll(ctx, hosts, nil, nil)
+	unreachable := s.Fleet.ConnectAll(ctx, hosts, nil)
 	seen, failed := SurveyHosts(ctx, s.Source, inventory.Names(hosts))
 	maps.Copy(unreachable, failed)
 	out := Survey{Cluster: s.Cluster, Facts: []Facts{}, Unreachable: unreachable, At: s.Now()}

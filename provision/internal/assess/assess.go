@@ -50,8 +50,8 @@ type Request struct {
 	// Health means that State was collected with observed.Request.Health. Ages are counted up to Now.
 	Health bool
 	Now    time.Time
-	// Renderable is called once the component versions are known. It returns an error if the desired resources
-	// cannot be computed for these versions.
+	// Renderable is called once the component versions are known. It returns an error if something is missing
+	// that the desired resources need for these versions.
 	Renderable func(Result) error
 }
 

@@ -59,7 +59,7 @@ func Settings(c *inventory.Cluster, uid func() string, needs []plan.ID) resource
 	secret.SetAnnotations(summary(first, devices))
 	kube.Own(secret)
 	return resource.Object{
-		Object: secret, Needs: needs, At: first.Where.Block.Ptr(), UsesKeys: true,
+		Object: secret, Needs: needs, At: first.Where.Block.Ptr(),
 		Complete: func(ctx context.Context, api *kube.Client, obj *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 			live, err := liveSettings(ctx, api)
 			if err != nil && !errors.As(err, new(unreadableError)) { // checkChanges decides whether it may be replaced

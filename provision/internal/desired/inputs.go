@@ -34,8 +34,8 @@ type Inputs struct {
 	Only func(name string) bool
 	Removals
 	Releases
-	// Machine returns a host's CPU cores and memory in bytes, or 0 if they are unknown. It is nil
-	// until the hosts have been probed, when only the paths to probe are needed.
+	// Machine returns a host's CPU cores and memory in bytes, or 0 if they are unknown. If it is nil, kubelets
+	// reserve nothing.
 	Machine func(name string) (cores int, memory int64)
 	// Run returns the ID of the current run, which is written to hosts. It may be nil, and returns
 	// "" until the run has an ID.
@@ -49,17 +49,16 @@ type Releases struct {
 	// Verify means that the digests of all installed files are checked.
 	Verify bool
 	// Installed returns the version of a program on a cluster member, and the digest of the download that it came
-	// from. Both are empty if the host lacks the program. Installed is nil until the hosts have been probed.
+	// from. Both are empty if the host lacks the program. Installed may be nil.
 	Installed func(host, program string) (version, digest string)
 	// Interrupted reports whether an earlier upgrade of a host was left unfinished. Units that fail to start there
-	// are rolled back to their former versions. Interrupted is nil until the hosts have been probed.
+	// are rolled back to their former versions. Interrupted may be nil.
 	Interrupted func(host string) bool
 	// Upgrade means that all hosts get the cluster's versions. Otherwise each host keeps its own.
 	Upgrade bool
 	// Held are the programs of which each host keeps its version even in an upgrade.
 	Held []string
-	// Declared is the inventory with its own versions, for which its flags are written. It is nil until the hosts have
-	// been probed.
+	// Declared is the inventory with its own versions, for which its flags are written. It may be nil.
 	Declared *inventory.Cluster
 	// Controller is the binary for drover's controller. Without a Path, only masters that have a controller keep one.
 	Controller resource.Binary

@@ -27,11 +27,6 @@ type Kept struct {
 	Unknown bool
 }
 
-// Empty reports whether all members are in the inventory, and no change of a password waits.
-func (k Kept) Empty() bool {
-	return len(k.Members)+len(k.Waiting) == 0 && !k.Unknown && !k.PasswordsUnread
-}
-
 // Backends returns the API servers for each host's local load balancer: the masters of the inventory, and the kept
 // ones.
 func (k Kept) Backends(c *inventory.Cluster) []manifests.Backend {

@@ -11,9 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/calico"
 )
 
-// Renderings caches rendered files by their input. A thousand hosts have mostly the same files, and
-// the wanted state is computed twice in a run. Each file is thus rendered, digested and stored
-// once. The zero value is ready to use. It is not safe for concurrent use.
+// Renderings caches rendered files by their input. A thousand hosts have mostly the same files. Each file is thus
+// rendered, digested and stored once. The zero value is ready to use. It is not safe for concurrent use.
 type Renderings struct {
 	files   map[string][]rendering
 	release []*unstructured.Unstructured // the patched objects of Calico's release

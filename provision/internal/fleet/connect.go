@@ -75,11 +75,8 @@ func (f *Fleet) target(h inventory.Host) ssh.Target {
 }
 
 // ConnectAll connects to hosts in parallel and returns the errors by host name. If ask is not nil, it is called
-// to probe each connected host. That call waits until the channel known(name) is closed, which signals that the
-// caller has prepared the host's probe.
-func (f *Fleet) ConnectAll(
-	ctx context.Context, hosts []inventory.Host, known func(name string) <-chan struct{}, ask func(context.Context, Reader) error,
-) map[string]error {
+// to probe each connected host.
+func (f *Fleet) ConnectAll(ctx context.Context, hosts []inventory.Host, ask func(context.Context, Reader) error) map[string]error {
 	f.prefetchHostKeys(ctx, hosts)
 	timeouts := f.newTimeouts() // gives up on silent workers once all other hosts have answered
 	defer timeouts.end()
@@ -98,13 +95,6 @@ func (f *Fleet) ConnectAll(
 		if err != nil || ask == nil {
 			return err
 		}
-		v.connected()
-		<-slots // free the slot while waiting, so that other hosts can connect
-		select {
-		case <-known(h.Name):
-		case <-ctx.Done():
-		}
-		slots <- struct{}{}
 		v.asked(c)
 		return ask(ctx, c)
 	}

@@ -31,7 +31,7 @@ func open(t *testing.T, c *inventory.Cluster) *Fleet {
 func TestConnectionsStay(t *testing.T) {
 	f := open(t, &inventory.Cluster{Name: "one"})
 	connect := func(h inventory.Host) error {
-		return f.ConnectAll(t.Context(), []inventory.Host{h}, nil, nil)[h.Name]
+		return f.ConnectAll(t.Context(), []inventory.Host{h}, nil)[h.Name]
 	}
 	a, _ := serve(t, "a")
 	b, server := serve(t, "b")

@@ -43,7 +43,6 @@ type pendingHost struct {
 	phase      ssh.Phase
 	lastActive time.Time // when it last answered, or was last asked
 	conn       *ssh.Conn // nil until the probe starts
-	idle       bool      // connected, but the probe has not started
 }
 
 func (f *Fleet) newTimeouts() *timeouts {
@@ -99,18 +98,11 @@ func (v *pendingHost) answered(p ssh.Phase) {
 	v.phase, v.lastActive = p, time.Now()
 }
 
-// connected records that the host is connected and waits for its probe to be prepared.
-func (v *pendingHost) connected() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.idle = true
-}
-
 // asked records the start of the probe.
 func (v *pendingHost) asked(conn *ssh.Conn) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.conn, v.idle, v.lastActive = conn, false, time.Now()
+	v.conn, v.lastActive = conn, time.Now()
 }
 
 // timeout returns an error if the host has been silent for too long.
@@ -119,7 +111,7 @@ func (v *pendingHost) timeout(now time.Time) error {
 	defer v.mu.Unlock()
 	limit := silenceLimit(v.phase, v.conn != nil)
 	// In the phase Preparing, the delay is not the host's: drover waits for a jump host, a passphrase or a backoff.
-	if v.essential || v.idle || v.phase == ssh.Preparing || now.Sub(v.lastActive) < limit {
+	if v.essential || v.phase == ssh.Preparing || now.Sub(v.lastActive) < limit {
 		return nil
 	}
 	return fmt.Errorf("no response within %s; all other hosts have answered: %w", limit, context.DeadlineExceeded)

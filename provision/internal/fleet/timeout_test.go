@@ -24,16 +24,12 @@ func TestSilentNodesDelayNoOthers(t *testing.T) {
 	_, preparing := all.begin(t.Context(), "preparing")
 	_, hanging := all.begin(t.Context(), "hanging")
 	hanging.answered(ssh.Reading)
-	_, idle := all.begin(t.Context(), "idle")
-	idle.answered(ssh.Reading)
-	idle.connected()
 
 	for _, awaited := range []struct {
 		*pendingHost
 		why string
 	}{
 		{master, "a master is awaited"}, {preparing, "the operator is asked for a passphrase"},
-		{idle, "a host waits for what it will be asked"},
 	} {
 		if all.abortSilent(later(time.Hour)); ctx.Err() != nil {
 			t.Errorf("given up while %s", awaited.why)

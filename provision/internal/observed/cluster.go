@@ -57,7 +57,6 @@ func (c *collector) askCluster(ctx context.Context) {
 	if c.want.Rotates == trust.CA {
 		c.API.Kubeconfigs.Grants, c.API.Kubeconfigs.Err = kubeconfigs(ctx, c.State.Access)
 	}
-	c.API.Objects = c.prefetched()
 }
 
 // askMembers lists the cluster's members by merging the Nodes with the etcd members.

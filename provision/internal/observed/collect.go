@@ -15,7 +15,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/reset"
-	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/listing"
 )
@@ -32,9 +31,8 @@ type Source struct {
 // Request selects the data to collect.
 type Request struct {
 	Scope
-	// Wanted returns the desired resources, which determine what to read on each host. It runs while the
-	// connections are being opened, and may be nil.
-	Wanted func() resource.Set
+	// Reads returns what to read on a host, besides what every run needs. It may be nil.
+	Reads func(name string) facts.Scope
 	// Keys holds the CAs and keys for a new cluster. If a cluster exists, Collect overwrites it with that
 	// cluster's.
 	Keys *trust.Bundle
@@ -60,23 +58,18 @@ type collector struct {
 	want Request
 	*State
 
-	wanted    chan struct{} // closed once resources is set
-	resources resource.Set  // the result of want.Wanted
 	prober    facts.Prober
-	probed    chan struct{} // closed once the first master has been probed
 	firstKeys *trust.Bundle // credentials from the first master; nil if it could not provide them
-	ahead     *prefetch     // reads API objects during the probes; nil if not started
 	unitFails chan struct{} // closed once a unit is known not to work; nil if the units are not asked
 }
 
 // Collect connects to the hosts, reads their state with one script each (the probe), and then queries the
 // API and etcd. Failures are recorded in the State; the only error returned is an *InterruptedError.
 func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
-	c := &collector{Source: s, want: want, wanted: make(chan struct{}), probed: make(chan struct{}), State: &State{
+	c := &collector{Source: s, want: want, State: &State{
 		Probes: map[string]facts.Snapshot{}, Unreachable: map[string]error{},
 	}}
 	c.probeAll(ctx)
-	defer func() { c.ahead.end() }()
 	if ctx.Err() != nil { // do not report canceled probes as unreachable hosts
 		return nil, c.interrupted(ctx)
 	}

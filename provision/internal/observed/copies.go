@@ -104,8 +104,7 @@ func (c copyFinder) leaveOut(ctx context.Context, all []suspect) (found bool) {
 			c.Fleet.Disconnect(e.Host)
 		}
 		if isMaster(c.Cluster, e.Host) { // the credentials may have come from it
-			c.ahead.end()
-			c.ahead, c.firstKeys = nil, nil
+			c.firstKeys = nil
 		}
 	}
 	return found

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
@@ -13,40 +12,17 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/preflight"
 	"github.com/droverctl/drover/provision/internal/puppet"
-	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/snapshot"
 	"github.com/droverctl/drover/provision/internal/survey"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/internal/versions"
 )
 
-const (
-	// largeFleet is the number of hosts above which the first master is probed first, so that the other probes
-	// do not delay it.
-	largeFleet = 256
-	// firstMasterHeadStart is how long the others wait for it at most.
-	firstMasterHeadStart = 50 * time.Millisecond
-)
+// largeFleet is the number of hosts above which the connections to workers are closed after the probe.
+const largeFleet = 256
 
-// probeAll connects to all hosts and, once the desired resources have been computed, reads their current
-// state with one script per host (the probe).
+// probeAll connects to all hosts and reads their current state with one script per host (the probe).
 func (c *collector) probeAll(ctx context.Context) {
-	go func() {
-		defer close(c.wanted)
-		if c.want.Wanted != nil {
-			c.resources = c.want.Wanted()
-		}
-	}()
-	byHost := sync.OnceValue(func() map[string][]resource.Resource {
-		<-c.wanted
-		all := map[string][]resource.Resource{}
-		for i, r := range c.resources.Resources {
-			name := c.resources.Items[i].ID.Host()
-			all[name] = append(all[name], r)
-		}
-		return all
-	})
-	defer byHost() // waits for the goroutine, also if no host was reached
 	always := facts.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.Recover.scope(), facts.Scope{PodNetwork: c.Cluster.PodCIDR})
 	if always.Vitals = survey.StoragePart(); c.want.forStatus() {
 		always.Vitals = survey.ChangingPart(preflight.Files(c.Cluster))
@@ -56,10 +32,9 @@ func (c *collector) probeAll(ctx context.Context) {
 	}
 	var mu sync.Mutex
 	type prober func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
-	// probe connects to hosts and reads each with one, once its channel from known is closed. It records the result in
-	// c.Probes, or the error in c.Unreachable.
-	probe := func(hosts []inventory.Host, known func(name string) <-chan struct{}, one prober) {
-		unreachable := c.Fleet.ConnectAll(ctx, hosts, known, func(ctx context.Context, h fleet.Reader) error {
+	// probe connects to hosts and reads each with one. It records the result in c.Probes, or the error in c.Unreachable.
+	probe := func(hosts []inventory.Host, one prober) {
+		unreachable := c.Fleet.ConnectAll(ctx, hosts, func(ctx context.Context, h fleet.Reader) error {
 			base := always
 			if (c.want.Health || c.want.Upgrade != nil) && isMaster(c.Cluster, h.Name()) {
 				base = always.And(snapshot.Scope())
@@ -67,7 +42,10 @@ func (c *collector) probeAll(ctx context.Context) {
 			if (c.want.Recover != nil || len(c.want.Reset)+len(c.want.Leaving) > 0) && isMaster(c.Cluster, h.Name()) {
 				base = base.And(facts.Scope{Units: []string{manifests.EtcdUnit}}) // for Etcd.Broken
 			}
-			snap, err := one(ctx, h.Name(), scopeOf(byHost()[h.Name()], base))
+			if c.want.Reads != nil {
+				base = base.And(c.want.Reads(h.Name()))
+			}
+			snap, err := one(ctx, h.Name(), base)
 			if err != nil {
 				return err
 			}
@@ -86,25 +64,16 @@ func (c *collector) probeAll(ctx context.Context) {
 			}
 		}
 	}
-	probe(c.want.Hosts, c.firstMasterFirst(ctx), func(one context.Context, name string, scope facts.Scope) (facts.Snapshot, error) {
+	probe(c.want.Hosts, func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error) {
 		if masters := c.Cluster.KubeMasters; len(masters) > 0 && name == masters[0].Name {
-			return c.probeFirstMaster(one, ctx, scope)
+			return c.probeFirstMaster(ctx, scope)
 		}
-		return c.probe(one, name, scope)
+		return c.probe(ctx, name, scope)
 	})
 	if again := c.unreachableToRetry(); len(again) > 0 {
 		c.Fleet.BeforeRetry(ctx, inventory.Names(again)...)
-		probe(again, func(string) <-chan struct{} { return c.wanted }, c.probe)
+		probe(again, c.probe)
 	}
-}
-
-// scopeOf returns what a probe must read for resources, in addition to a base scope.
-func scopeOf(resources []resource.Resource, base facts.Scope) facts.Scope {
-	scopes := make([]facts.Scope, 0, 64) // enough for a kube-node, and on the stack
-	for _, r := range resources {
-		scopes = append(scopes, r.Scope())
-	}
-	return facts.Union(append(scopes, base)...)
 }
 
 // isDoneWith reports whether a host's SSH connection can be closed after the probe, to save memory. That applies to
@@ -133,37 +102,9 @@ func (c *collector) unreachableToRetry() []inventory.Host {
 	})
 }
 
-// firstMasterFirst returns a function that gives each host a channel to wait on before it is probed. All
-// hosts wait for the desired resources. In a large cluster the first master also gets a head start, so that
-// the API can be queried with its credentials during the other probes.
-func (c *collector) firstMasterFirst(ctx context.Context) func(name string) <-chan struct{} {
-	if len(c.want.Hosts) <= largeFleet || len(c.Cluster.KubeMasters) == 0 {
-		return func(string) <-chan struct{} { return c.wanted }
-	}
-	others := make(chan struct{})
-	go func() {
-		defer close(others)
-		<-c.wanted
-		ctx, cancel := context.WithTimeout(ctx, firstMasterHeadStart)
-		defer cancel()
-		select {
-		case <-c.probed:
-		case <-ctx.Done():
-		}
-	}()
-	return func(name string) <-chan struct{} {
-		if name == c.Cluster.KubeMasters[0].Name {
-			return c.wanted
-		}
-		return others
-	}
-}
-
 // probeFirstMaster probes the first master, which normally holds the CA, and obtains cluster credentials in the same
-// command. It then starts prefetching API objects. ctx covers only this probe, so the prefetch runs under whole, the
-// context of the entire collection.
-func (c *collector) probeFirstMaster(ctx, whole context.Context, scope facts.Scope) (facts.Snapshot, error) {
-	defer close(c.probed)
+// command.
+func (c *collector) probeFirstMaster(ctx context.Context, scope facts.Scope) (facts.Snapshot, error) {
 	request, err := trust.NewRequest(c.Now())
 	if err != nil {
 		return facts.Snapshot{}, err
@@ -172,9 +113,6 @@ func (c *collector) probeFirstMaster(ctx, whole context.Context, scope facts.Sco
 	if err == nil {
 		// Ignore the error: readKeys asks the master that holds the CA later.
 		c.firstKeys, _ = request.Parse(printed)
-	}
-	if c.firstKeys != nil && len(c.resources.Resources) > 0 {
-		c.ahead = c.prefetchObjects(whole)
 	}
 	return snap, err
 }

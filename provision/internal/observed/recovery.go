@@ -116,8 +116,7 @@ func (c recoveryFinder) leaveOut() {
 	}
 	c.Etcd.Recovery, c.Cluster = r, r.Without(c.listed)
 	if len(c.listed.KubeMasters) > 0 && r.LeavesOut(c.listed.KubeMasters[0].Name) { // what came through it does not count
-		c.ahead.end()
-		c.ahead, c.firstKeys = nil, nil
+		c.firstKeys = nil
 	}
 }
 
@@ -162,7 +161,6 @@ func (c recoveryFinder) useBackupKeys() {
 	if keys == nil || !slices.ContainsFunc(trust.Files(), func(f pki.File) bool { return keys.Digest(f.Path) != c.want.Keys.Digest(f.Path) }) {
 		return
 	}
-	c.ahead.end()
 	c.State.Access.Close()
 	*c.want.Keys = *keys
 	c.State.Access = c.access()

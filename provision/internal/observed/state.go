@@ -15,7 +15,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/kube"
-	"github.com/droverctl/drover/provision/plan"
 )
 
 // State is the state of the hosts, the Kubernetes API and etcd, as read by one call of Collect.
@@ -51,8 +50,6 @@ type API struct {
 	Err error // set if the API was unreachable
 	// Snapshot is a client with the responses cached during Collect; nil if the nodes could not be listed.
 	Snapshot *cluster.Client
-	// Objects holds the current state of those desired objects that were prefetched.
-	Objects map[plan.ID]plan.State
 	// Nodes lists all nodes. If NodesErr is set, the list is unknown, not empty.
 	Nodes    []kube.NodeState
 	NodesErr error

@@ -31,8 +31,6 @@ type Object struct {
 	Complete func(ctx context.Context, api *kube.Client, obj *unstructured.Unstructured) (*unstructured.Unstructured, error)
 	// Leave means that an existing object is accepted, whatever its fields are.
 	Leave bool
-	// UsesKeys means that Complete reads the cluster's CAs, so the object cannot be observed before they are known.
-	UsesKeys bool
 	// Before, if not nil, is called before the object is applied. Its error prevents that.
 	Before func(ctx context.Context, w Env) error
 }

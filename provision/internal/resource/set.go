@@ -11,7 +11,7 @@ import (
 type Set struct {
 	Resources []Resource
 	Items     []plan.Item // Items[i] is Resources[i].Item(): the resource's entry in a plan
-	// Known holds the states of API objects that were prefetched, so that they are not read again.
+	// Known holds the states that an operation has already observed, so that they are not read again.
 	Known map[plan.ID]plan.State
 }
 

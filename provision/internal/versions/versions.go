@@ -240,15 +240,3 @@ func Untried(host facts.Snapshot, program string) bool {
 	_, left := host.Files[resource.OptDir+"/"+program+"/previous"]
 	return left
 }
-
-// Mixed reports whether any member of the cluster has another version of a program than the inventory, or an
-// interrupted upgrade.
-func Mixed(c *inventory.Cluster, seen map[string]facts.Snapshot) bool {
-	releases := slices.Concat(artifact.NodeReleases(c), artifact.MasterReleases(c))
-	return slices.ContainsFunc(membersOf(c, seen), func(m facts.Snapshot) bool {
-		return Interrupted(c, m) || slices.ContainsFunc(releases, func(r artifact.Release) bool {
-			has := m.Files[resource.OptDir+"/"+r.Component+"/current"].Link
-			return has != "" && has != r.Version
-		})
-	})
-}
