@@ -16,7 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/membership"
-	"github.com/droverctl/drover/provision/internal/restore"
+	"github.com/droverctl/drover/provision/internal/reach"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 
@@ -227,7 +227,7 @@ func (c copyFinder) signOfLife(ctx context.Context, s suspect, at netip.Addr) st
 	}
 	from := cmp.Or(c.CAHolder, s.Name) // firewalls let masters reach these ports
 	ports := []uint16{manifests.KubeletPort(s.Kubelet.Config), manifests.ProxyHealthPort, manifests.EtcdPeerPort}
-	switch sign, err := restore.Listen(ctx, from, c.Fleet.Reader(from), at, ports); {
+	switch sign, err := reach.SignOfLife(ctx, from, c.Fleet.Reader(from), at, ports); {
 	case sign.Sure:
 		return sign.Text
 	case err != nil:

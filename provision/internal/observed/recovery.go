@@ -14,6 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/reach"
 	"github.com/droverctl/drover/provision/internal/restore"
 	"github.com/droverctl/drover/provision/internal/trust"
 )
@@ -46,7 +47,7 @@ type Recovery struct {
 // Gone is a master that was not reached, with any sign that it still runs.
 type Gone struct {
 	manifests.Backend
-	Sign restore.Sign
+	Sign reach.Sign
 }
 
 // LeavesOut reports whether the run does not use a master.
@@ -195,25 +196,25 @@ func (c recoveryFinder) gone() (gone []Gone) {
 const witnesses = 3
 
 // signOf tries a master's ports from the masters that were reached and from some nodes. A node need not allow that.
-func (c recoveryFinder) signOf(ctx context.Context, m manifests.Backend) (sign restore.Sign) {
+func (c recoveryFinder) signOf(ctx context.Context, m manifests.Backend) (sign reach.Sign) {
 	port := c.listed.SSH.Port
 	if h, listed := c.listed.HostAt(m.Address); listed {
 		port = h.SSH.Port
 		if errors.As(c.Unreachable[h.Name], new(*host.AuthError)) {
-			sign = restore.Sign{Text: fmt.Sprintf("%s answers drover's SSH login", m.Address), Sure: true}
+			sign = reach.Sign{Text: fmt.Sprintf("%s answers drover's SSH login", m.Address), Sure: true}
 		}
 	}
 	unreached := func(h inventory.Host) bool { return c.Unreachable[h.Name] != nil }
 	nodes := slices.DeleteFunc(slices.Clone(c.Cluster.KubeNodes), unreached)
 	from := append(slices.DeleteFunc(slices.Clone(c.Cluster.KubeMasters), unreached), nodes[:min(len(nodes), witnesses)]...)
-	signs := make([]restore.Sign, len(from))
+	signs := make([]reach.Sign, len(from))
 	errs := c.Fleet.Each(inventory.Names(from), func(i int, name string) (err error) {
-		signs[i], err = restore.Listen(ctx, name, c.Fleet.Reader(name), m.Address, restore.Ports(port))
+		signs[i], err = reach.SignOfLife(ctx, name, c.Fleet.Reader(name), m.Address, reach.MasterPorts(port))
 		return err
 	})
 	for i, h := range from {
 		if sign = sign.Or(signs[i]); errs[i] != nil && h.Role == inventory.RoleMaster {
-			sign = sign.Or(restore.Sign{Text: "its ports could not be tried: " + errs[i].Error()})
+			sign = sign.Or(reach.Sign{Text: "its ports could not be tried: " + errs[i].Error()})
 		}
 	}
 	return sign

@@ -19,8 +19,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/membership"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/reach"
 	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/restore"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
@@ -71,7 +71,7 @@ func from(cluster, version string) Operation {
 
 func TestRefusals(t *testing.T) {
 	lost := func(names ...string) Operation { return Operation{Lost: names} }
-	sign := func(s restore.Sign) func(*observed.State) {
+	sign := func(s reach.Sign) func(*observed.State) {
 		return func(state *observed.State) { state.Etcd.Recovery.Gone[0].Sign = s }
 	}
 	for _, tt := range []struct {
@@ -83,8 +83,8 @@ func TestRefusals(t *testing.T) {
 		{lost("m3"), "dd-", func(s *observed.State) { s.Etcd.Status.Members[0].LeaderID, s.Etcd.Status.Members[1].LeaderID = 1, 1 }, "etcd has its quorum"},
 		{lost("m3"), "ss-", nil, "enough for a quorum"},
 		{lost("m2", "m3"), "ds-", nil, "m2 is not lost: drover has logged in"},
-		{lost("m2", "m3"), "d--", sign(restore.Sign{Text: "n1 connects", Sure: true}), "m2 is not lost: n1 connects"},
-		{lost("m2", "m3"), "d--", sign(restore.Sign{Text: "refused"}), "m2 may still run: refused (use --powered-off"},
+		{lost("m2", "m3"), "d--", sign(reach.Sign{Text: "n1 connects", Sure: true}), "m2 is not lost: n1 connects"},
+		{lost("m2", "m3"), "d--", sign(reach.Sign{Text: "refused"}), "m2 may still run: refused (use --powered-off"},
 		{lost("m2"), "d--", nil, "m3 (10.0.0.3) does not answer, and is not named"},
 		{lost("m2"), "d--", nil, "`drover etcd recover --lost m2 m3`"},
 		{lost("m2", "m3", "n1"), "d--", nil, "n1 is not lost"},

@@ -12,9 +12,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/reach"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/restore"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -45,7 +45,7 @@ func (r *recovering) stillLost(ctx context.Context, c *cluster.Client) error {
 		go func() {
 			var err error
 			if r.seen.Latest.Lost[m.Name] != m.Address {
-				if sign, _ := restore.Listen(ctx, r.survivor.Name, through{c, r.survivor.Name}, m.Address, restore.Ports(0)); sign.Sure {
+				if sign, _ := reach.SignOfLife(ctx, r.survivor.Name, through{c, r.survivor.Name}, m.Address, reach.MasterPorts(0)); sign.Sure {
 					err = fmt.Errorf("%s is back, so nothing was changed: %s", m.Name, sign.Text)
 				}
 			}

@@ -1,4 +1,4 @@
-package restore
+package reach
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/bgp"
 	"github.com/droverctl/drover/provision/internal/preflight"
-	"github.com/droverctl/drover/provision/internal/reach"
 )
 
 // Sign is evidence that a machine may still run. The zero value is none.
@@ -27,8 +26,8 @@ func (s Sign) Or(o Sign) Sign {
 	return s
 }
 
-// Ports returns the ports on which a master listens. ssh is the inventory's, or 0.
-func Ports(ssh int) []uint16 {
+// MasterPorts returns the ports on which a master listens. ssh is the inventory's, or 0.
+func MasterPorts(ssh int) []uint16 {
 	ports := []uint16{manifests.EtcdClientPort, manifests.EtcdPeerPort, manifests.APIServerPort, manifests.KubeletPort(nil), bgp.Port, 22}
 	if ssh != 0 && ssh != 22 {
 		ports = append(ports, uint16(ssh)) //nolint:gosec // a validated port
@@ -36,13 +35,13 @@ func Ports(ssh int) []uint16 {
 	return ports
 }
 
-// Listen connects from the named host to ports of an address, all at once, and returns the strongest sign. An error
-// means that not all ports could be tried.
-func Listen(ctx context.Context, name string, from reach.Host, at netip.Addr, ports []uint16) (sign Sign, err error) {
+// SignOfLife connects from the named host to ports of an address, all at once, and returns the strongest sign. An
+// error means that not all ports could be tried.
+func SignOfLife(ctx context.Context, name string, from Host, at netip.Addr, ports []uint16) (sign Sign, err error) {
 	outcomes, errs := make([]preflight.Outcome, len(ports)), make([]error, len(ports))
 	var all sync.WaitGroup
 	for i, port := range ports {
-		all.Go(func() { outcomes[i], errs[i] = reach.Ask(ctx, from, netip.AddrPortFrom(at, port)) })
+		all.Go(func() { outcomes[i], errs[i] = Ask(ctx, from, netip.AddrPortFrom(at, port)) })
 	}
 	all.Wait()
 	for i, port := range ports {
