@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/bgp"
 	"github.com/droverctl/drover/provision/internal/cluster"
@@ -24,7 +25,7 @@ import (
 // BIG-IPs are skipped.
 func (b *builder) bigIPs() {
 	// A node announces pod routes only after a first pod has run there. So the check of the sessions waits for a
-	// test pod on each node, and also for the steps that remove hosts (b.Gone).
+	// test pod on each node.
 	proven := []plan.ID{resource.GateID(gateWorkloads)}
 	forwarding := b.forwardingTest()
 	for _, h := range b.hosts(b.Cluster.KubeNodes) {
@@ -38,7 +39,7 @@ func (b *builder) bigIPs() {
 			continue
 		}
 		neighbors := b.add(b.neighbors(f5))
-		b.add(b.sessions(f5, slices.Concat([]plan.ID{neighbors.ID}, proven, b.Gone)))
+		b.add(b.sessions(f5, append([]plan.ID{neighbors.ID}, proven...)))
 	}
 }
 
@@ -49,7 +50,7 @@ func Peerings(in Inputs) []resource.Resource {
 	for _, f5 := range in.Cluster.BigIPs {
 		if f5.Manage == inventory.ManageSSH && !in.Unreachable(f5.Name) {
 			neighbors := b.add(b.neighbors(f5))
-			b.add(b.sessions(f5, append([]plan.ID{neighbors.ID}, in.Gone...)))
+			b.add(b.sessions(f5, []plan.ID{neighbors.ID}))
 		}
 	}
 	return b.out
@@ -87,16 +88,23 @@ func Balancers(in Inputs) ([]resource.Resource, error) {
 	return b.out, nil
 }
 
+// BalancerFiles returns the IDs of the files of a host's local API load balancer.
+func BalancerFiles(name string) []plan.ID {
+	return []plan.ID{resource.FileID(name, manifests.UnitDir+"/"+manifests.HAProxyUnit), resource.FileID(name, manifests.HAProxyConfigPath)}
+}
+
+// SessionsID returns the ID of the wait for the sessions and routes of a BIG-IP.
+func SessionsID(f5 string) plan.ID { return plan.NewID(f5, "bgp", "sessions") }
+
 // NeighborsID returns the ID of the BGP configuration of a BIG-IP.
 func NeighborsID(f5 string) plan.ID { return plan.NewID(f5, "bgp", "neighbors") }
 
-// neighbors returns the step that adds the missing lines to the BGP configuration of a BIG-IP. It waits for the
-// drain of hosts that are being removed (b.Drained). Cluster members that the inventory omits (b.Kept) remain
-// neighbors.
+// neighbors returns the step that adds the missing lines to the BGP configuration of a BIG-IP. Cluster members that
+// the inventory omits (b.Kept) remain neighbors.
 func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 	peering := b.Kept.Peering(b.Cluster, f5)
 	return resource.Step{
-		ID: NeighborsID(f5.Name), Needs: b.Drained,
+		ID:   NeighborsID(f5.Name),
 		Want: plan.State{"configuration": "as wanted"},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			want := peering
@@ -235,7 +243,7 @@ func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 		return found, nil
 	}
 	return resource.Step{
-		ID: plan.NewID(f5.Name, "bgp", "sessions"), Needs: needs,
+		ID: SessionsID(f5.Name), Needs: needs,
 		Want: plan.State{"sessions and routes": "as wanted"}, Condition: true,
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
 			found, err := look(ctx, seen.Cluster, seen.Hosts[f5.Name])

@@ -249,7 +249,7 @@ func (b *builder) balancer(h inventory.Host, needs []plan.ID) ([]plan.ID, error)
 	if err != nil {
 		return nil, err
 	}
-	inputs := b.files(h, files, b.Emptied...) // drop a leaving master only after its pods are deleted
+	inputs := b.files(h, files)
 	if h.Role == inventory.RoleNode {
 		// On masters, controlPlane adds the CA certificate.
 		inputs = append(inputs, b.clusterCA(h))

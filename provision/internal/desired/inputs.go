@@ -10,7 +10,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
-	"github.com/droverctl/drover/provision/plan"
 )
 
 // Inputs holds the data from which Build computes a cluster's resources: its files, units and API objects.
@@ -32,7 +31,8 @@ type Inputs struct {
 	Now         func() time.Time
 	// Only reports whether a host is part of this run. nil means that all hosts are.
 	Only func(name string) bool
-	Removals
+	// Leaving names the masters that are being removed. Cluster does not contain them.
+	Leaving []string
 	Releases
 	// Machine returns a host's CPU cores and memory in bytes, or 0 if they are unknown. If it is nil, kubelets
 	// reserve nothing.
@@ -62,17 +62,6 @@ type Releases struct {
 	Declared *inventory.Cluster
 	// Controller is the binary for drover's controller. Without a Path, only masters that have a controller keep one.
 	Controller resource.Binary
-}
-
-// Removals holds the IDs of the steps of a host removal that other resources must wait for.
-type Removals struct {
-	// Drained lists the steps that must finish before a host is deleted from a BIG-IP's BGP neighbors. Gone
-	// lists those that must finish before the BIG-IP's sessions are checked.
-	Drained, Gone []plan.ID
-	// Leaving names the masters that are being removed; Cluster does not contain them. The Emptied steps delete
-	// their pods, and must finish before these masters are dropped from any configuration.
-	Leaving []string
-	Emptied []plan.ID
 }
 
 // Joins are the machines that join the cluster, and what must be removed first.

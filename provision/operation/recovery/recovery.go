@@ -217,8 +217,8 @@ func (r *recovering) rendering() desired.Inputs {
 // run. It returns the IDs of all that.
 func (r *recovering) fence(begun plan.ID) (ids []plan.ID, err error) {
 	d := r.rendering()
-	d.Lock, d.Emptied = artifact.Lock{}, []plan.ID{begun} // no lock file, no facts: the next apply rewrites them
-	d.Unreachable = func(name string) bool {              // a restore installs the survivor's load balancer with its control plane
+	d.Lock = artifact.Lock{}                 // no lock file, no facts: the next apply rewrites them
+	d.Unreachable = func(name string) bool { // a restore installs the survivor's load balancer with its control plane
 		return !identity.HasNote(r.in.Observed.Probes[name]) || r.From != nil && name == r.survivor.Name
 	}
 	steps, err := desired.Balancers(d)
@@ -231,6 +231,13 @@ func (r *recovering) fence(begun plan.ID) (ids []plan.ID, err error) {
 		steps = append(steps, desired.Stopped(name, begun))
 	}
 	r.p.Add(steps...)
+	earlier := map[plan.ID][]plan.ID{}
+	for _, h := range d.Cluster.Hosts() {
+		for _, file := range desired.BalancerFiles(h.Name) {
+			earlier[file] = []plan.ID{begun}
+		}
+	}
+	r.p.After(earlier)
 	for _, s := range steps {
 		ids = append(ids, s.Item().ID)
 	}

@@ -19,7 +19,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/internal/reset"
-	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -114,7 +113,7 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 		r.p.Add(lists...)
 	}
 	r.p.Add(desired.Peerings(r.in.Desired.Inputs)...)
-	r.p.Add(steps...)
+	r.add(steps)
 	return r.p, nil
 }
 
@@ -185,19 +184,34 @@ func (r *removing) find() error {
 	return r.in.Observed.API.LoadErr
 }
 
-// steps returns the removal steps. It also passes their IDs to r.in.Desired, so that the resources rendered
-// afterwards can wait for them: a BIG-IP, for example, drops a BGP neighbor only after the node is drained.
-func (r *removing) steps() []resource.Resource {
+// steps returns the removal steps, and tells r.in.Desired which masters leave and which machines are replaced.
+func (r *removing) steps() removal.Steps {
 	r.p.Goals = r.goals()
-	steps, d := r.removal(), &r.in.Desired
-	d.Drained, d.Gone, d.Emptied, d.Former, d.Leaving = steps.Drained, steps.Gone, steps.Emptied, steps.Former, r.leavingMasters()
-	return steps.Resources
+	steps := r.removal()
+	r.in.Desired.Former, r.in.Desired.Leaving = steps.Former, r.leavingMasters()
+	return steps
+}
+
+// add adds the steps to the proposal, and has what it holds already wait for them. A BIG-IP drops a neighbor after the
+// node is drained, and its routes are checked after the node is gone. A load balancer drops a master after its pods.
+func (r *removing) add(steps removal.Steps) {
+	earlier := map[plan.ID][]plan.ID{}
+	for _, f5 := range r.in.Cluster.BigIPs {
+		earlier[desired.NeighborsID(f5.Name)], earlier[desired.SessionsID(f5.Name)] = steps.Drained, steps.Gone
+	}
+	for _, h := range r.in.Cluster.Hosts() {
+		for _, file := range desired.BalancerFiles(h.Name) {
+			earlier[file] = steps.Emptied
+		}
+	}
+	r.p.After(earlier)
+	r.p.Add(steps.Resources...)
 }
 
 // withInventory proposes the steps together with the wanted state of the inventory.
-func (r *removing) withInventory(steps []resource.Resource) (err error) {
+func (r *removing) withInventory(steps removal.Steps) (err error) {
 	r.p.Wanted, err = r.in.Desired.All()
-	r.p.Add(steps...)
+	r.add(steps)
 	return err
 }
 
