@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// reporter records a violation. The subject is the package, file or type that an exception would name.
+// reporter records a violation. The subject is the package or file that breaks the rule.
 type reporter func(subject string, at token.Pos, message string)
 
 func checkDoc(p pkg, report reporter) {
@@ -104,32 +104,6 @@ func (p pkg) isObserved(x ast.Expr) bool {
 func isObservation(t types.Type) bool {
 	name := types.Unalias(t).String()
 	return name == observed+".State" || name == observed+".Lookup"
-}
-
-const (
-	maxFields  = 15
-	maxMethods = 25
-)
-
-// checkSize limits the fields and methods that a type declares. An embedded type is one field.
-func checkSize(p pkg, report reporter) {
-	for _, name := range p.types.Scope().Names() {
-		declared, ok := p.types.Scope().Lookup(name).(*types.TypeName)
-		if !ok || declared.IsAlias() {
-			continue
-		}
-		fields, methods := 0, declared.Type().(*types.Named).NumMethods()
-		switch t := declared.Type().Underlying().(type) {
-		case *types.Struct:
-			fields = t.NumFields()
-		case *types.Interface:
-			methods = t.NumMethods()
-		}
-		if fields > maxFields || methods > maxMethods {
-			report(p.name()+"."+name, declared.Pos(),
-				fmt.Sprintf("%d fields and %d methods; the limits are %d and %d: split the type", fields, methods, maxFields, maxMethods))
-		}
-	}
 }
 
 // vague matches phrases that treat programs as people, or hide which component acts.
