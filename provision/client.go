@@ -2,6 +2,7 @@ package provision
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/droverctl/drover/inventory"
@@ -50,6 +51,7 @@ type Client struct {
 	calico  map[string][]byte // Calico's release manifests, by version
 	last    *observed.State   // the latest observation, which holds the API client; nil before the first
 	lock    *Lock             // the cluster-wide lock most recently acquired; nil before the first
+	reading bool              // an operation is in its Observe
 }
 
 // NewClient returns a client that has no connections yet. The caller closes it.
@@ -78,6 +80,9 @@ func (c *Client) source(of *inventory.Cluster) observed.Source {
 // permit is called before each write to the Kubernetes API or to etcd. It fails unless the client holds the
 // cluster-wide lock, which keeps other drover runs from making changes.
 func (c *Client) permit(ctx context.Context) (context.Context, context.CancelFunc, error) {
+	if c.reading {
+		return ctx, func() {}, errors.New("nothing is changed while a command observes")
+	}
 	if c.lock == nil {
 		return ctx, func() {}, fleet.ErrNotLocked
 	}

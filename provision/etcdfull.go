@@ -3,6 +3,7 @@ package provision
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 // A change may fail without etcd's own error, as when a kubelet cannot report that it is ready.
 func likelyCause(ctx context.Context, p *Plan, r report.Report) string {
 	api := p.found.State.Access
-	if len(r.Failed()) == 0 || r.Stopped != nil || p.found.Scope.Defragments || len(api.Masters) == 0 ||
+	if len(r.Failed()) == 0 || r.Stopped != nil || slices.Contains(p.proposal.Heeds, quota.AlarmWithFix) || len(api.Masters) == 0 ||
 		!api.Masters[0].EtcdFull(ctx, api.Bundle, api.Now()) {
 		return ""
 	}

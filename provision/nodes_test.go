@@ -9,6 +9,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/apply"
 	"github.com/droverctl/drover/provision/operation/drain"
 	"github.com/droverctl/drover/provision/operation/remove"
@@ -27,7 +28,7 @@ func TestByHandForOneNewNode(t *testing.T) {
 		BigIPs: []inventory.BigIP{{Name: "f5-a", ASNumber: 64512, Manage: inventory.ManageManual, PeerAddress: netip.MustParseAddr("10.90.0.5")}},
 	}
 	p := plan.Plan{Changes: []plan.Change{{Item: plan.Item{ID: "n2/bgp:f5-a"}, Action: plan.Create}}}
-	s := assess.Result{Cluster: c, Scope: apply.Add{Nodes: []string{"n2"}}.Scope(c, nil)}
+	s := assess.Result{Cluster: c, Scope: apply.Add{Nodes: []string{"n2"}}.Select(c, nil)}
 	got := manualBigIPs(s, p, nil)
 	if len(got) != 1 || !slices.Equal(got[0].Missing, []string{"n2"}) {
 		t.Fatalf("%+v", got)
@@ -36,7 +37,7 @@ func TestByHandForOneNewNode(t *testing.T) {
 	if strings.Contains(text, "router-id") || strings.Contains(text, "10.90.0.21") || !strings.Contains(text, "neighbor 10.90.0.22 peer-group lab") {
 		t.Errorf("it has this entered:\n%s", text)
 	}
-	s = assess.Result{Cluster: c, Scope: drain.Drain{Nodes: []string{"n2"}}.Scope(c, nil)}
+	s = assess.Result{Cluster: c, Scope: drain.Drain{Nodes: []string{"n2"}}.Select(c, nil)}
 	if got := manualBigIPs(s, p, nil); got != nil {
 		t.Errorf("a drain has this entered: %+v", got)
 	}
@@ -49,19 +50,30 @@ func TestWhomATaskConcerns(t *testing.T) {
 	}
 	names := []string{"n2"}
 	for name, test := range map[string]struct {
-		scope observed.Scope
+		scope observed.Selection
 		want  string
 	}{
-		"apply":          {apply.Operation{}.Scope(c, nil), "m1 n1 n2 f5-a"},
-		"add":            {apply.Add{Nodes: names}.Scope(c, nil), "m1 n2 f5-a"},
-		"drain":          {drain.Drain{Nodes: names}.Scope(c, nil), "m1"},
-		"prune":          {remove.Prune{Options: remove.Options{Names: names}}.Scope(c, nil), "m1 n1 n2 f5-a"},
-		"replace":        {remove.Replace{Options: remove.Options{Names: names}}.Scope(c, nil), "m1 n2 f5-a"},
-		"replace-master": {remove.ReplaceMaster{Name: "n2"}.Scope(c, nil), "m1 n1 n2 f5-a"},
-		"remove":         {remove.Operation{Options: remove.Options{Names: names}}.Scope(c, nil), "m1 n2 f5-a"},
+		"apply":          {apply.Operation{}.Select(c, nil), "m1 n1 n2 f5-a"},
+		"add":            {apply.Add{Nodes: names}.Select(c, nil), "m1 n2 f5-a"},
+		"drain":          {drain.Drain{Nodes: names}.Select(c, nil), "m1"},
+		"prune":          {remove.Prune{Options: remove.Options{Names: names}}.Select(c, nil), "m1 n1 n2 f5-a"},
+		"replace":        {remove.Replace{Options: remove.Options{Names: names}}.Select(c, nil), "m1 n2 f5-a"},
+		"replace-master": {remove.ReplaceMaster{Name: "n2"}.Select(c, nil), "m1 n1 n2 f5-a"},
+		"remove":         {remove.Operation{Options: remove.Options{Names: names}}.Select(c, nil), "m1 n2 f5-a"},
 	} {
 		if got := strings.Join(inventory.Names(test.scope.Hosts), " "); got != test.want {
 			t.Errorf("%s: %v, want %s", name, got, test.want)
+		}
+	}
+}
+
+// A machine that is removed leaves, also with --prune. One that is replaced does not.
+func TestWhoLeaves(t *testing.T) {
+	c, n2 := &inventory.Cluster{KubeNodes: []inventory.Host{{Name: "n1"}, {Name: "n2"}}}, remove.Options{Names: []string{"n2"}}
+	for _, o := range []operation.Operation{remove.Operation{Options: n2}, remove.Prune{Options: n2}, remove.Replace{Options: n2}} {
+		_, replace := o.(remove.Replace)
+		if s := o.Select(c, nil); s.Leaves("n2") == replace || s.Replaces("n2") != replace || s.Leaves("n1") {
+			t.Errorf("%T: %+v", o, s)
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/details"
@@ -36,6 +35,7 @@ type Plan struct {
 	Waiting     []string // the warnings about a pending upgrade or change of a BGP password
 
 	found     assess.Result       // the observed state
+	reader    *observed.Reader    // reads more of it, for the checks
 	proposal  *operation.Proposal // the desired state, from the operation
 	madeUnder *Lock               // the client's lock at the time of the observation, if any
 }
@@ -53,15 +53,21 @@ type ProbeInterruptedError = observed.InterruptedError
 // compares the two. It changes nothing. It fails if the hosts must not be changed. If only the comparison
 // fails, it returns both the error and a plan with the warnings.
 func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error) {
-	found, err := c.observe(ctx, o, false)
+	found, reader, err := c.observe(ctx, o, false)
+	if err != nil {
+		return nil, err
+	}
+	planner, err := c.read(ctx, o, reader, found.State)
 	if err != nil {
 		return nil, err
 	}
 	render := c.rendering(found)
-	proposal, err := c.propose(ctx, o, found, render)
+	proposal, err := c.propose(ctx, planner, found, render)
 	if err != nil {
 		return nil, err
 	}
+	heeded := func(warning string) bool { return slices.Contains(proposal.Heeds, warning) }
+	found.Warnings, found.Waiting = slices.DeleteFunc(found.Warnings, heeded), slices.DeleteFunc(found.Waiting, heeded)
 	found.Unreachable = leftOut(found, proposal)
 	changes, unseen, err := compare(ctx, c.source(found.Cluster), found, proposal.Wanted)
 	if err == nil && !c.options.noDetails {
@@ -71,14 +77,14 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error)
 	return &Plan{
 		Plan: changes, Unreachable: found.Unreachable, Waiting: found.Waiting, Notes: proposal.Notes,
 		Warnings: slices.Concat(found.Warnings, proposal.Warnings, render.controllerWarnings(), unseen), Unseen: slices.Concat(found.Unseen, unseen),
-		found: found, proposal: proposal, madeUnder: c.lock,
+		found: found, reader: reader, proposal: proposal, madeUnder: c.lock,
 	}, err
 }
 
 // Inspect observes the cluster for a read-only command such as `drover status`. Conditions under which Plan would
 // fail, because the hosts must not be changed, are part of the result and not an error.
 func (c *Client) Inspect(ctx context.Context) (*status.Observation, error) {
-	found, err := c.observe(ctx, apply.Operation{}, true)
+	found, _, err := c.observe(ctx, apply.Operation{}, true)
 	if err != nil {
 		return nil, err
 	}
@@ -102,44 +108,50 @@ func (c *Client) Inspect(ctx context.Context) (*status.Observation, error) {
 // observe reads the state of the hosts that an operation affects. If the result shows that the operation affects
 // further hosts, it starts again with those included. With inspect, reasons to refuse a change are part of the
 // result, not errors.
-func (c *Client) observe(ctx context.Context, o operation.Operation, inspect bool) (assess.Result, error) {
+func (c *Client) observe(ctx context.Context, o operation.Operation, inspect bool) (assess.Result, *observed.Reader, error) {
 	c.closeAPI()
-	scope := o.Scope(c.cluster, c.last)
+	selected := o.Select(c.cluster, c.last)
 	keys, err := trust.Generate(c.options.Now()) // for a new cluster; Collect replaces them with those of one that exists
 	if err != nil {
-		return assess.Result{}, err
+		return assess.Result{}, nil, err
 	}
-	reads, err := c.reads(scope)
+	reads, err := c.reads(selected)
 	if err != nil {
-		return assess.Result{}, err
+		return assess.Result{}, nil, err
 	}
-	resets, err := c.resets(scope, keys)
-	if err != nil {
-		return assess.Result{}, err
-	}
-	widens := func(s *observed.State) bool { return !scope.Covers(o.Scope(c.cluster, s)) }
-	state, err := c.source(c.cluster).Collect(ctx, observed.Request{
-		Scope: scope, Reads: reads, Installed: resets, Keys: keys, Inspect: inspect, Health: c.options.Health, Widens: widens,
+	state, reader, err := c.source(c.cluster).Collect(ctx, observed.Request{
+		Selection: selected, Reads: reads, Keys: keys, Inspect: inspect, Health: c.options.Health, Units: inspect && c.options.Health,
 	})
 	if err != nil {
-		return assess.Result{}, err
+		return assess.Result{}, nil, err
 	}
-	c.last = state
-	found, err := assess.Observation(assess.Request{
-		Cluster: c.cluster, Scope: scope, State: state, Inspect: inspect, Health: c.options.Health, Now: c.options.Now(),
-		Renderable: func(found assess.Result) error { return c.rendering(found).possible(ctx) },
-	})
-	if err == nil && widens(state) {
+	if c.last = state; !selected.Covers(o.Select(c.cluster, state)) {
 		return c.observe(ctx, o, inspect)
 	}
-	return found, err
+	judge := assess.Observation
+	if own, ok := o.(operation.Assessor); ok {
+		judge = own.Assess
+	}
+	found, err := judge(assess.Request{
+		Cluster: c.cluster, Scope: selected, State: state, Inspect: inspect, Health: c.options.Health, Now: c.options.Now(),
+		Renderable: func(found assess.Result) error { return c.rendering(found).possible(ctx) },
+	})
+	return found, reader, err
+}
+
+// read has the operation read what only it needs. Meanwhile the API and etcd take no write, even under the lock.
+func (c *Client) read(ctx context.Context, o operation.Operation, r *observed.Reader, s *observed.State) (operation.Planner, error) {
+	c.reading = true
+	defer func() { c.reading = false }()
+	planner, err := o.Observe(ctx, r, s)
+	if ctx.Err() != nil { // what it has read may be incomplete
+		return nil, &ProbeInterruptedError{Cause: context.Cause(ctx)}
+	}
+	return planner, err
 }
 
 // propose asks the operation for the wanted state.
-func (c *Client) propose(ctx context.Context, o operation.Operation, found assess.Result, render *rendering) (_ *operation.Proposal, err error) {
-	if err := found.RequireAPI(); err != nil {
-		return nil, fleet.WithUnreachable(found.Unreachable, err)
-	}
+func (c *Client) propose(ctx context.Context, planner operation.Planner, found assess.Result, render *rendering) (_ *operation.Proposal, err error) {
 	in := operation.Input{
 		Cluster: found.Cluster, Observed: found.State, Unreachable: found.Unreachable,
 		Removal: removal.Inputs{Now: c.options.Now, Host: c.reader, Wiped: c.hostWasReset},
@@ -147,7 +159,7 @@ func (c *Client) propose(ctx context.Context, o operation.Operation, found asses
 	if in.Desired, err = render.renderer(ctx); err != nil {
 		return nil, err
 	}
-	proposal, err := o.Plan(in)
+	proposal, err := planner.Plan(in)
 	if err == nil {
 		proposal.Wanted = proposal.Wanted.WithCalicoRules(found.State.Probes)
 		return proposal, nil
@@ -172,26 +184,7 @@ func leftOut(found assess.Result, p *operation.Proposal) map[string]error {
 func (c *Client) Checks(p *Plan) []readiness.PlanCheck {
 	// The first check only reports the problems that the operation found while planning.
 	own := func(context.Context, plan.Plan) (diag.Problems, error) { return p.proposal.Problems, nil }
-	checks := []readiness.PlanCheck{{Run: own, Preview: own}}
-	if p.found.Scope.AnyState { // a reset must work in any state, so capacity and preflight are not checked
-		return checks
-	}
-	if p.found.Scope.Recover != nil {
-		return append(checks, c.recoveryChecks(p)...)
-	}
-	return append(checks, readiness.PlanChecks(c.source(p.found.Cluster), p.found, p.proposal.Wanted)...)
-}
-
-// recoveryChecks returns the preflight of the empty machine that a backup is to be restored on, as the only master.
-// Nothing else may hold up a recovery. Once that has begun, the preflight would take the restored data for another etcd's.
-func (c *Client) recoveryChecks(p *Plan) []readiness.PlanCheck {
-	found := p.found
-	if found.State.Phase == identity.Existing || found.State.Etcd.Recovery.Latest.Unfinished {
-		return nil
-	}
-	found.Cluster = found.Cluster.Without(func(h inventory.Host) bool { return h.Role == inventory.RoleMaster && !found.Scope.Targets[h.Name] })
-	checks := readiness.PlanChecks(c.source(found.Cluster), found, p.proposal.Wanted)
-	return slices.DeleteFunc(checks, func(k readiness.PlanCheck) bool { return k.Name != "preflight" })
+	return append([]readiness.PlanCheck{{Run: own, Preview: own}}, readiness.PlanChecks(c.source(p.found.Cluster), p.reader, p.found, p.proposal)...)
 }
 
 // Bootstraps reports whether the plan creates a cluster on empty hosts.

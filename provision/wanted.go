@@ -14,14 +14,13 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/internal/reset"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/internal/versions"
 )
 
 // reads returns what the probe of each host must read for the resources that will be rendered for it.
-func (c *Client) reads(scope observed.Scope) (func(name string) facts.Scope, error) {
+func (c *Client) reads(scope observed.Selection) (func(name string) facts.Scope, error) {
 	node, nodeErr := desired.Reads(c.cluster, inventory.RoleNode, c.options.Verify)
 	master, masterErr := desired.Reads(c.cluster, inventory.RoleMaster, c.options.Verify)
 	balancer, masters := desired.BalancerReads(c.cluster), inventory.Names(c.cluster.KubeMasters)
@@ -114,7 +113,7 @@ func (w *rendering) inputs() desired.Inputs {
 			Joining: w.Joining, StaleLearners: w.StaleLearners, Reinstalled: w.reinstalled(), Recovery: recovery.Latest, Returned: recovery.Returned,
 		},
 		Releases: desired.Releases{
-			Verify: options.Verify, Controller: options.Controller, Upgrade: w.Scope.Upgrade != nil, Declared: w.client.cluster,
+			Verify: options.Verify, Controller: options.Controller, Upgrade: w.Scope.Versions != nil, Declared: w.client.cluster,
 			Installed: w.installed, Interrupted: func(name string) bool { return interrupted[name] },
 		},
 		NewCluster:  func() bool { return w.State.Phase != identity.Existing },
@@ -176,7 +175,7 @@ func (w *rendering) installs() []artifact.Release {
 		}
 		return !slices.ContainsFunc(hosts, func(h inventory.Host) bool {
 			has, digest := w.installed(h.Name, r.Component)
-			return w.Unreachable[h.Name] == nil && (has == "" || digest == "" || w.Scope.Upgrade != nil && has != r.Version) // otherwise nothing is installed there
+			return w.Unreachable[h.Name] == nil && (has == "" || digest == "" || w.Scope.Versions != nil && has != r.Version) // otherwise nothing is installed there
 		})
 	})
 }
@@ -191,20 +190,4 @@ func (w *rendering) locked() artifact.Lock {
 		return artifact.Lock{}
 	}
 	return lock
-}
-
-// resets returns what drover may have installed on a host, by its name. It is nil unless hosts are reset.
-func (c *Client) resets(scope observed.Scope, keys *trust.Bundle) (func(name string) reset.Host, error) {
-	if len(scope.Reset) == 0 {
-		return nil, nil
-	}
-	all, err := desired.Installed(c.bareInputs(c.cluster, keys))
-	if err != nil {
-		return nil, err
-	}
-	return func(name string) reset.Host {
-		h := reset.Of(name, all, c.cluster)
-		h.WithBackups = scope.WithBackups
-		return h
-	}, nil
 }

@@ -1,3 +1,3 @@
-// Package operation defines a command that changes a cluster: the hosts in its scope, and a pure function
-// from the observed state to the next changes.
+// Package operation defines a command that changes a cluster: it selects hosts, reads what only it needs, and is then a
+// pure function from what was observed to the next changes.
 package operation

@@ -1,11 +1,13 @@
 package operation
 
 import (
+	"context"
 	"maps"
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/removal"
@@ -15,15 +17,28 @@ import (
 
 // Operation is one command that changes a cluster.
 //
-// It holds what the operator asked for, and no progress. Plan derives what is to be done from what
-// was observed, so a killed run continues when the same command is given again.
+// It holds what the operator asked for, and no progress. The plan is derived from what was observed, so a killed run
+// continues when the same command is given again.
 type Operation interface {
-	// Scope returns what to observe and which hosts may change. known is the state observed so far, and nil at
-	// first. That state can bring more hosts into scope, so Scope is called again until it adds no host.
-	Scope(c *inventory.Cluster, known *observed.State) observed.Scope
+	// Select names the hosts to probe, and which of them change, join, leave or are replaced. known is the state observed
+	// so far, and nil at first. That state can bring in more hosts, so Select is called again until it adds none.
+	Select(c *inventory.Cluster, known *observed.State) observed.Selection
 
+	// Observe reads what only this command needs, after s has been found fit for a change. r cannot write. An error ends
+	// the command as it is; one that Plan has to weigh is kept in the Planner.
+	Observe(ctx context.Context, r *observed.Reader, s *observed.State) (Planner, error)
+}
+
+// Planner holds what Observe has read. An operation that reads nothing is its own Planner.
+type Planner interface {
 	// Plan returns the wanted state. It is pure: no I/O, no clock, no change to its input.
 	Plan(in Input) (*Proposal, error)
+}
+
+// Assessor is an Operation that must also work on a cluster that assess.Observation refuses, such as one whose API is
+// down. Assess takes the place of that function, and the operation has to refuse what is unsafe for it.
+type Assessor interface {
+	Assess(assess.Request) (assess.Result, error)
 }
 
 // DrainOptions are the flags of every command that evicts pods.
@@ -50,12 +65,16 @@ type Input struct {
 	Removal removal.Inputs
 }
 
-// Proposal is the wanted state of everything in the scope of an operation.
+// Proposal is the wanted state of everything that an operation is about.
 type Proposal struct {
 	Wanted resource.Set
 	// Problems are found before anything is changed. An error among them stops the run, unless the operator passes
 	// the flag named in its Override field.
 	Problems diag.Problems
+	// Checks must pass after that, in this order. nil means Capacity and Preflight; see NoChecks.
+	Checks []Check
+	// Heeds are warnings of the core whose advice is to run this very command. They are not shown.
+	Heeds []string
 	// Warnings are what the operator should know.
 	Warnings []string
 	// Notes explain the plan before it is approved.

@@ -80,14 +80,11 @@ func (k *planChecker) capacityOf(ctx context.Context, p plan.Plan, surveyed map[
 	if k.State.Phase != identity.Existing || len(g.joining) == 0 && len(g.reconfigured) == 0 && len(k.Scope.Leaving) == 0 {
 		return k.gate(g, surveyed, nil)
 	}
-	load, err := k.State.API.Load, k.State.API.LoadErr
-	if !k.Scope.Workloads { // the pods were not listed during planning
-		load, err = k.State.Access.Load(ctx)
+	pods := k.pods(ctx)
+	if pods.Err != nil {
+		return append(k.gate(g, surveyed, nil), diag.Problem{Severity: diag.Warning, Summary: loadUnknown(pods.Err)})
 	}
-	if err != nil {
-		return append(k.gate(g, surveyed, nil), diag.Problem{Severity: diag.Warning, Summary: loadUnknown(err)})
-	}
-	return k.gate(g, surveyed, &load)
+	return k.gate(g, surveyed, &pods.Load)
 }
 
 // gate decides whether capacity permits the run, by comparing the check results before and after it. A failure
@@ -160,7 +157,7 @@ func (k *planChecker) tolerates(c CapacityCheck, g transition) bool {
 	if c.ID == "node-allocatable" && slices.Contains(g.reconfigured, c.Subject) {
 		return false
 	}
-	if len(k.Scope.Leaving) > 0 && (k.Scope.WithoutRoom || slices.Contains(masterChecks, c.ID)) {
+	if len(k.Scope.Leaving) > 0 && (k.withoutRoom || slices.Contains(masterChecks, c.ID)) {
 		return true
 	}
 	if k.State.Phase != identity.Existing {

@@ -1,6 +1,7 @@
 package readiness
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/survey"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/apply"
@@ -58,7 +60,10 @@ func gated(nodes, members int, change func(*inventory.Cluster), o operation.Oper
 		s.State.Probes[name] = facts.Snapshot{Hardware: facts.Hardware{CPUs: 4, Memory: 16 << 30}}
 		seen[name] = Facts{CPUs: 4, Memory: 16 << 30}
 	}
-	s.State.Access, s.State.API.LoadErr = s.hosts.Access(nil, nil), cluster.ErrNoCluster // it does not answer
+	s.pods = func(context.Context) observed.Pods { return observed.Pods{Err: cluster.ErrNoCluster} } // it does not answer
+	if o, ok := o.(remove.Operation); ok {
+		s.withoutRoom = o.WithoutRoom
+	}
 	return s, seen
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/bgp"
@@ -17,6 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/preflight"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -42,21 +44,44 @@ const CapacityHeading = "capacity (`drover capacity` shows all checks)"
 // ErrCapacity means that a capacity check stopped a run.
 var ErrCapacity = errors.New("not enough capacity")
 
-// PlanChecks returns the capacity and preflight checks for a plan. found is the observed state, and wanted the
-// desired resources, from which the plan was made.
-func PlanChecks(source observed.Source, found assess.Result, wanted resource.Set) []PlanCheck {
-	k := &planChecker{Result: found, hosts: surveyor{source}, wanted: wanted}
-	return []PlanCheck{
-		{Name: "capacity", Heading: CapacityHeading, Err: ErrCapacity, Run: k.capacity, Preview: k.previewCapacity},
-		{Name: "preflight", Run: k.preflight, Preview: k.puppetManaged},
+// PlanChecks returns the checks that a proposal lists. found is the observed state from which it was made, and r the
+// reader of that state.
+func PlanChecks(source observed.Source, r *observed.Reader, found assess.Result, p *operation.Proposal) (checks []PlanCheck) {
+	listed := p.Checks
+	if listed == nil {
+		listed = []operation.Check{operation.Capacity{}, operation.Preflight{}}
 	}
+	checker := func(c *inventory.Cluster) *planChecker {
+		k := &planChecker{Result: found, hosts: surveyor{source}, wanted: p.Wanted, pods: r.Pods}
+		k.Cluster, k.hosts.Cluster = c, c
+		return k
+	}
+	shared := checker(found.Cluster) // so that hosts are surveyed once
+	for _, check := range listed {
+		switch k := shared; check := check.(type) {
+		case operation.Capacity:
+			k.withoutRoom = check.WithoutRoom
+			checks = append(checks, PlanCheck{Name: "capacity", Heading: CapacityHeading, Err: ErrCapacity, Run: k.capacity, Preview: k.previewCapacity})
+		case operation.Preflight:
+			if check.Of != nil {
+				k = checker(check.Of)
+			}
+			k.mends = check.Mends
+			checks = append(checks, PlanCheck{Name: "preflight", Run: k.preflight, Preview: k.puppetManaged})
+		}
+	}
+	return checks
 }
 
 // planChecker checks one plan.
 type planChecker struct {
 	assess.Result
-	hosts    surveyor
-	wanted   resource.Set
+	hosts       surveyor
+	wanted      resource.Set
+	pods        func(context.Context) observed.Pods
+	withoutRoom bool     // see operation.Capacity
+	mends       []string // see operation.Preflight
+
 	surveyed map[string]Facts // the hosts that the plan changes; nil until a check needs them
 	puppet   *puppetCheck     // what the survey found out about their Puppet agents
 }
@@ -97,12 +122,11 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 	}
 	in.Puppet = k.puppet.run(ctx, programs)
 	problems := unwaived(preflight.Check(in))
-	// The end of a CA must not stop the runs that replace it.
-	if k.Scope.Rotates == trust.CA || k.State.Access != nil && k.State.Access.Bundle.Rotations().Of(trust.CA).UnderWay() {
-		for i, p := range problems {
-			if p.Code == pki.CodeCAEnds {
-				problems[i].Severity = diag.Warning
-			}
+	// The end of a CA must not stop any run while it is being replaced.
+	replacing := k.State.Access != nil && k.State.Access.Bundle.Rotations().Of(trust.CA).UnderWay()
+	for i, p := range problems {
+		if slices.Contains(k.mends, p.Code) || replacing && p.Code == pki.CodeCAEnds {
+			problems[i].Severity = diag.Warning
 		}
 	}
 	return problems, nil

@@ -18,8 +18,8 @@ import (
 type Result struct {
 	// Cluster is the inventory, with the cluster's current versions where the inventory sets none.
 	Cluster *inventory.Cluster
-	Scope   observed.Scope  // the hosts that the command affects, and how
-	State   *observed.State // what was read from the hosts, the API and etcd
+	Scope   observed.Selection // the hosts that the command affects, and how
+	State   *observed.State    // what was read from the hosts, the API and etcd
 	// Unreachable has the error of each host in scope that could not be probed, or is left out (observed.LeftOutError).
 	Unreachable map[string]error
 
@@ -40,10 +40,10 @@ type Result struct {
 	CannotPlan error // why the cluster cannot be compared with the inventory
 }
 
-// Request is the input of Observation.
+// Request is the input of Observation, Hosts and AsItIs.
 type Request struct {
 	Cluster *inventory.Cluster
-	Scope   observed.Scope
+	Scope   observed.Selection
 	State   *observed.State
 	// Inspect collects refusals in the result instead of failing, for read-only commands.
 	Inspect bool
@@ -64,46 +64,70 @@ type assessor struct {
 // Observation checks the observed state of a cluster against the inventory. It returns an error if changing
 // the hosts would be unsafe or unsupported.
 func Observation(r Request) (Result, error) {
-	a := assessor{Result{Cluster: r.Cluster, Scope: r.Scope, State: r.State, Unreachable: map[string]error{}}, r.Inspect}
-	for _, h := range r.Scope.Hosts {
-		if why := r.State.Unreachable[h.Name]; why != nil {
-			a.Unreachable[h.Name] = why
-		}
-	}
-	if r.Scope.AnyState { // the command works whatever state the cluster is in, so nothing else is refused
-		a.warnOfCluster()
-		return a.Result, refuseWhileDiffering(a.Result)
-	}
-	leaveOutLost(&a.Result)
-	if err := leaveOutUnusable(&a.Result); err != nil {
+	a := newAssessor(r)
+	if err := a.checkHosts(r.Renderable); err != nil {
 		return Result{}, err
 	}
-	if err := a.check(r.Renderable); err != nil {
+	if err := a.checkMembers(); err != nil {
 		return Result{}, err
 	}
-	if !r.Inspect && r.Scope.Recover == nil { // `drover status` ranks these faults itself, and a recovery ends them
+	if !r.Inspect { // an inspection ranks these faults itself
 		if err := refuseWhileDiffering(a.Result); err != nil {
 			return Result{}, err
+		}
+		if err := a.requireAPI(); err != nil {
+			return Result{}, fleet.WithUnreachable(a.Unreachable, err)
 		}
 		for _, f := range a.EtcdFaults(r.State.Etcd.Agreement) {
 			a.Faults = append(a.Faults, diag.FixInline.Join(f.Text, f.Fix))
 		}
 	}
-	a.warnOfNotReset()
-	warnOfMoves(&a.Result)
-	a.warnOfExcluded()
-	a.warnOfPeerings()
-	warnOfRotations(&a.Result)
-	a.findFaults()
+	a.warn()
 	if r.Health {
 		a.findHealthFaults(r.Now)
 	}
 	return a.Result, nil
 }
 
-// check determines the component versions and the cluster's members, and returns the first reason to refuse
-// changes. When inspecting, a.refuse records such a reason and returns nil, so the checks continue.
-func (a *assessor) check(renderable func(Result) error) (err error) {
+// Hosts is the part of Observation that needs neither the API nor a quorum: whose the hosts are, their versions and
+// their settings. It does not look at the cluster's members, nor at an unfinished recovery.
+func Hosts(r Request) (Result, error) {
+	a := newAssessor(r)
+	if err := a.checkHosts(r.Renderable); err != nil {
+		return Result{}, err
+	}
+	if err := a.requireIdentity(); err != nil {
+		return Result{}, err
+	}
+	a.warn()
+	return a.Result, nil
+}
+
+// AsItIs takes the hosts and the cluster in any state, and warns of what could not be read. It refuses only what must
+// not be done while etcd's members differ.
+func AsItIs(r Request) (Result, error) {
+	a := newAssessor(r)
+	a.warnOfCluster()
+	return a.Result, refuseWhileDiffering(a.Result)
+}
+
+func newAssessor(r Request) *assessor {
+	a := &assessor{Result{Cluster: r.Cluster, Scope: r.Scope, State: r.State, Unreachable: map[string]error{}}, r.Inspect}
+	for _, h := range r.Scope.Hosts {
+		if why := r.State.Unreachable[h.Name]; why != nil {
+			a.Unreachable[h.Name] = why
+		}
+	}
+	return a
+}
+
+// checkHosts leaves out the hosts that must not be used, determines the component versions, and returns the first
+// reason to refuse changes. When inspecting, a.refuse records such a reason and returns nil, so the checks continue.
+func (a *assessor) checkHosts(renderable func(Result) error) (err error) {
+	leaveOutLost(&a.Result)
+	if err := leaveOutUnusable(&a.Result); err != nil {
+		return err
+	}
 	if a.Cluster, err = a.keptVersions(); err != nil {
 		return err
 	}
@@ -114,12 +138,14 @@ func (a *assessor) check(renderable func(Result) error) (err error) {
 	}
 	// CannotPlan may ask the operator to pin a version in the artifacts lock file. It is returned after the check
 	// above, so that the operator does not do that for an inventory that is refused anyway.
-	if a.CannotPlan != nil && !a.inspect {
-		return a.CannotPlan
+	if a.inspect {
+		return nil
 	}
-	if a.Scope.Recover != nil { // the members are the operation's concern
-		return a.requireIdentity()
-	}
+	return a.CannotPlan
+}
+
+// checkMembers determines the cluster's members, and returns the first reason to refuse changes.
+func (a *assessor) checkMembers() error {
 	if err := a.refuse(checkRecovery(&a.Result)); err != nil {
 		return err
 	}
@@ -130,6 +156,16 @@ func (a *assessor) check(renderable func(Result) error) (err error) {
 		return fleet.WithUnreachable(a.Unreachable, err)
 	}
 	return nil
+}
+
+// warn adds the warnings and faults that stop no run.
+func (a *assessor) warn() {
+	a.warnOfNotReset()
+	warnOfMoves(&a.Result)
+	a.warnOfExcluded()
+	a.warnOfPeerings()
+	warnOfRotations(&a.Result)
+	a.findFaults()
 }
 
 // warnUnobserved warns that a part of the cluster could not be observed.

@@ -12,6 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/evidence"
 	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
 )
 
 // This file says what to do about etcd's members that differ, or cannot start.
@@ -110,15 +111,25 @@ func (r Result) brokenMember(name string) EtcdFault {
 // let keys be replaced then: each side may need its own to read its Secrets.
 func refuseWhileDiffering(r Result) error {
 	e := r.State.Etcd
-	goes := func(m etcd.MemberStatus) bool {
-		return r.Scope.Leaves(m.Name) || slices.Contains(r.Scope.Reset, m.Name)
-	}
+	goes := func(m etcd.MemberStatus) bool { return r.Scope.Leaves(m.Name) || r.Scope.Wipes(m.Name) }
 	switch {
 	case !e.Agreement.Differs():
-	case len(r.Joining) > 0 || r.Scope.Upgrade != nil || slices.ContainsFunc(e.Status.Members, goes):
+	case len(r.Joining) > 0 || r.Scope.Versions != nil || slices.ContainsFunc(e.Status.Members, goes):
 		return diag.WithFix(fmt.Errorf("no master joins, leaves or is upgraded while %s", e.Agreement), r.sideFix(e.Agreement))
-	case r.Scope.Rotates != "" || r.State.KeysDiffer():
-		return diag.WithFix(fmt.Errorf("no master gets other keys while %s", e.Agreement), r.sideFix(e.Agreement))
+	case r.State.KeysDiffer():
+		return r.refuseOtherKeys(e.Agreement)
 	}
 	return nil
+}
+
+// MayReplaceKeys returns an error if a comparison of etcd's members forbids giving the masters of c other keys.
+func MayReplaceKeys(c *inventory.Cluster, s *observed.State, a etcd.Agreement) error {
+	if !a.Differs() {
+		return nil
+	}
+	return Result{Cluster: s.Etcd.Recovery.Without(c), State: s, Unreachable: s.Unreachable}.refuseOtherKeys(a)
+}
+
+func (r Result) refuseOtherKeys(a etcd.Agreement) error {
+	return diag.WithFix(fmt.Errorf("no master gets other keys while %s", a), r.sideFix(a))
 }

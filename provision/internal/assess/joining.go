@@ -14,8 +14,8 @@ import (
 )
 
 // This file decides which masters must join an existing etcd cluster, and whether a master can be replaced safely.
-// To replace a master is to give its name to a new machine. Scope.Replaced lists the hosts that the command
-// replaces, and Scope.Targets those that it brings in line with the inventory.
+// To replace a master is to give its name to a new machine. Selection.Replaced lists the hosts that the command
+// replaces, and Selection.Targets those that it brings in line with the inventory.
 
 // mayDiffer reports whether the machine found under this name may differ from the one that joined the cluster.
 // That is allowed if the run replaces or removes the host.

@@ -34,14 +34,13 @@ func leaveOutUnusable(a *Result) error {
 	return nil
 }
 
-// isEssential reports whether the command is about a host that is left out, or needs it as one of all masters. A member
-// that may have a copy can be removed, like any that cannot be reached.
+// isEssential reports whether the command is about a host that is left out. A member that may have a copy can be
+// removed, like any that cannot be reached.
 func isEssential(a *Result, name string) bool {
 	if c := a.State.Copy(name); c != nil && a.Scope.Leaves(name) {
 		return c.Sure || c.Of != name
 	}
-	return a.Scope.Replaces(name) || a.Scope.Targets[name] && a.Scope.Partial(a.Cluster) ||
-		(a.Scope.Upgrade != nil || a.Scope.Rotates != "") && slices.Contains(a.State.Masters, name)
+	return a.Scope.Replaces(name) || a.Scope.Targets[name] && a.Scope.Partial(a.Cluster)
 }
 
 // warnOfMoves warns of each node that gets another address. A machine that is off looks like one that has moved.

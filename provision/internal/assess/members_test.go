@@ -14,8 +14,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/operation"
-	"github.com/droverctl/drover/provision/operation/remove"
 )
 
 // A master whose fragment is missing stays on the hosts' lists even while the
@@ -60,17 +58,17 @@ func TestKeep(t *testing.T) {
 func TestWhoIsToGoIsNotKept(t *testing.T) {
 	f5 := inventory.BigIP{Name: "f5-a", ASNumber: 64512}
 	gone := cluster.Machine{Name: "n2", Address: netip.MustParseAddr("10.90.0.22")}
-	n2 := remove.Options{Names: []string{"n2"}}
+	n2 := []string{"n2"}
 	for name, test := range map[string]struct {
-		task operation.Operation
-		want int
-	}{"remove": {remove.Operation{Options: n2}, 1}, "prune": {remove.Prune{Options: n2}, 1}, "replace": {remove.Replace{Options: n2}, 2}} {
+		selected observed.Selection
+		want     int
+	}{"it leaves": {observed.Selection{Leaving: n2}, 1}, "it is replaced": {observed.Selection{Replaced: n2}, 2}} {
 		named := &inventory.Cluster{KubeNodes: []inventory.Host{{Name: "n1", Address: netip.MustParseAddr("10.90.0.21")}, {Name: gone.Name, Address: gone.Address}}}
-		if got := len(bgp.New(test.task.Scope(named, nil).Remaining(named), f5).Neighbors); got != test.want {
+		if got := len(bgp.New(test.selected.Remaining(named), f5).Neighbors); got != test.want {
 			t.Errorf("%s, named: %d neighbors", name, got)
 		}
 		unlisted := &inventory.Cluster{KubeNodes: named.KubeNodes[:1]}
-		kept := desired.Kept{Members: (&assessor{Result: Result{Scope: test.task.Scope(unlisted, nil), State: &observed.State{}}}).staying([]cluster.Machine{gone})}
+		kept := desired.Kept{Members: (&assessor{Result: Result{Scope: test.selected, State: &observed.State{}}}).staying([]cluster.Machine{gone})}
 		if got := len(kept.Peering(unlisted, f5).Neighbors); got != test.want {
 			t.Errorf("%s, not named: %d neighbors", name, got)
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/operation/drain"
 )
 
 func TestWarnOfPeerings(t *testing.T) {
@@ -41,7 +40,7 @@ func TestWarnOfPeerings(t *testing.T) {
 			t.Errorf("%q does not say %q", s.Warnings[i], part)
 		}
 	}
-	s.Warnings, s.Scope = nil, drain.Drain{Nodes: []string{"n1"}}.Scope(c, nil)
+	s.Warnings, s.Scope = nil, observed.Selection{Hosts: c.KubeMasters}
 	if s.warnOfPeerings(); len(s.Warnings) > 0 {
 		t.Errorf("a run about one node warns: %q", s.Warnings)
 	}

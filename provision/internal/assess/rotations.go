@@ -13,10 +13,15 @@ func warnOfRotations(a *Result) {
 		return
 	}
 	for _, kind := range trust.Kinds() {
-		if at := a.State.Access.Bundle.Rotations().Of(kind); at.UnderWay() && kind != a.Scope.Rotates {
-			text := fmt.Sprintf("the rotation of %s is in the stage %q since %s: `drover certs rotate %s` goes on",
-				kind.Noun(), at.Stage, at.Since.Format(time.DateOnly), kind)
+		if at := a.State.Access.Bundle.Rotations().Of(kind); at.UnderWay() {
+			text := RotationWarning(kind, at)
 			a.Warnings, a.Waiting = append(a.Warnings, text), append(a.Waiting, text)
 		}
 	}
+}
+
+// RotationWarning returns the warning of a rotation that is under way.
+func RotationWarning(kind trust.Kind, at trust.Progress) string {
+	return fmt.Sprintf("the rotation of %s is in the stage %q since %s: `drover certs rotate %s` goes on",
+		kind.Noun(), at.Stage, at.Since.Format(time.DateOnly), kind)
 }

@@ -2,12 +2,10 @@ package observed
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/access"
 	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/cluster"
@@ -15,47 +13,46 @@ import (
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/history"
 	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/trust"
 )
 
 // This file holds the second half of Collect: after the hosts have been read over SSH, it queries the Kubernetes API
 // and etcd. c.want is the command's request, and the results go into c.State.
 
-// askCluster queries the Kubernetes API and etcd for the cluster's members, and for the other data that the
-// request needs.
+// askCluster queries the Kubernetes API and etcd for the cluster's members. It reads etcd's status if the run changes
+// those, their versions or their keys.
 func (c *collector) askCluster(ctx context.Context) {
 	access := c.State.Access
 	access.Open()
-	if c.want.forStatus() { // it costs a connection, and status is what runs when a master fails
+	if c.want.Units { // it costs a connection, and units are asked when a master may have failed
 		cluster.PassOverLostEtcd(ctx, access)
 	}
 	if _, c.API.Err = access.API(ctx); c.API.Err != nil {
 		defer access.Close() // etcd may still answer
 		c.State.Access = c.access()
 	}
-	if len(c.want.Reset) > 0 {
-		c.askOfReset(ctx, access)
+	// Hosts are wiped whatever etcd lists, which may be machines that no longer exist. Masters then stays as the
+	// membership files have it.
+	if len(c.want.Wiped) > 0 {
+		c.askNodes(ctx)
+		if c.wipesSomeMasters() {
+			c.askEtcd(ctx, true)
+		}
 		return
 	}
 	c.askMembers(ctx, access)
-	machineFinder{c}.askMachines(ctx)
-	etcdFinder{c}.ask(ctx, access, c.mastersJoin() || len(c.mastersLeave()) > 0 || c.want.Upgrade != nil || c.want.Defragments || c.want.Recover != nil ||
-		c.want.Rotates != "" || c.KeysDiffer())
-	if len(c.mastersLeave()) > 0 {
-		c.API.Serving = c.serving(ctx)
-	}
+	c.askMachines(ctx)
+	// With given keys this is the last time that etcd can be asked: see useGivenKeys.
+	c.askEtcd(ctx, c.mastersJoin() || c.mastersLeave() || c.want.Versions != nil || c.want.GivenKeys != nil || c.KeysDiffer())
 	if c.newcomers() {
-		c.askRuns(ctx)
+		c.Runs = c.reader.Runs(ctx)
 	}
-	// Listing all pods is skipped if the caller is about to collect again with more hosts (Widens).
-	if c.want.Workloads && (c.want.Widens == nil || !c.want.Widens(c.State)) {
-		c.API.Load, c.API.LoadErr = c.State.Access.Load(ctx)
-		if len(c.Cluster.ServingBigIPs()) > 0 {
-			c.API.Balancing = balancing.Find(ctx, c.State.Access, c.Cluster).WithPods(ctx, c.State.Access)
-		}
-	}
-	if c.want.Rotates == trust.CA {
-		c.API.Kubeconfigs.Grants, c.API.Kubeconfigs.Err = kubeconfigs(ctx, c.State.Access)
+}
+
+// askNodes lists only the Nodes.
+func (c *collector) askNodes(ctx context.Context) {
+	snapshot := c.State.Access.Snapshot()
+	if c.API.Nodes, c.API.NodesErr = snapshot.NodeStates(ctx); c.API.NodesErr == nil {
+		c.API.Snapshot = snapshot
 	}
 }
 
@@ -106,14 +103,6 @@ func (c *collector) recordedMasters() []string {
 	return names
 }
 
-func kubeconfigs(ctx context.Context, a *cluster.Client) ([]access.Grant, error) {
-	api, err := a.API(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return access.List(ctx, api)
-}
-
 // peers maps each BIG-IP for which drover created a Calico BGPPeer to the state of its BGP password.
 func peers(ctx context.Context, a *cluster.Client, c *inventory.Cluster) (map[string]calico.Peering, error) {
 	api, err := a.API(ctx)
@@ -139,14 +128,15 @@ func (c *collector) mastersJoin() bool {
 		(slices.ContainsFunc(c.Cluster.KubeMasters, replaced) || !identity.Members(c.want.Remaining(c.Cluster), c.Probes, c.Masters))
 }
 
-// mastersLeave returns the masters that are being removed.
-func (c *collector) mastersLeave() (names []string) {
-	for _, name := range c.want.Leaving {
-		if c.Machines[name].Master {
-			names = append(names, name)
-		}
-	}
-	return names
+// mastersLeave reports whether a master is being removed.
+func (c *collector) mastersLeave() bool {
+	return slices.ContainsFunc(c.want.Leaving, func(name string) bool { return c.Machines[name].Master })
+}
+
+// wipesSomeMasters reports whether a master is wiped while the cluster remains.
+func (c *collector) wipesSomeMasters() bool {
+	master := func(name string) bool { return isMaster(c.Cluster, name) || c.Etcd.Recovery.LeavesOut(name) }
+	return !c.want.WipesAll(c.Cluster) && slices.ContainsFunc(c.want.Wiped, master)
 }
 
 // agreed returns etcd's status and the member list confirmed by a quorum. Without a quorum it returns the status and an
@@ -168,19 +158,6 @@ func agreed(ctx context.Context, access *cluster.Client) (etcd.Status, []etcd.Me
 	return status, members, err
 }
 
-// serving returns nil if at least one remaining master has a ready API server.
-func (c *collector) serving(ctx context.Context) error {
-	var errs []error
-	for _, m := range c.want.Remaining(c.Cluster).KubeMasters {
-		err := c.State.Access.Ready(ctx, m.Name)
-		if err == nil {
-			return nil
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
-}
-
 // newcomers reports whether a reachable target host has no membership file, and so has yet to join.
 func (c *collector) newcomers() bool {
 	for name := range c.want.Targets {
@@ -190,22 +167,6 @@ func (c *collector) newcomers() bool {
 		}
 	}
 	return false
-}
-
-// askRuns reads the history of drover runs from the masters, at most once. Each master has a full copy, so
-// errors are ignored if any history was read.
-func (c *collector) askRuns(ctx context.Context) {
-	if !errors.Is(c.Runs.Err, errNotAsked) {
-		return
-	}
-	masters := slices.DeleteFunc(c.Fleet.Names(), func(name string) bool {
-		return !slices.Contains(c.Masters, name) || c.Unreachable[name] != nil
-	})
-	var errs []error
-	if c.Runs.All, errs = ReadRuns(ctx, c.Fleet, masters); len(c.Runs.All) > 0 {
-		errs = nil
-	}
-	c.Runs.Err = errors.Join(errs...)
 }
 
 // ReadRuns returns the merged history of drover runs from the masters, oldest first, and the read errors.

@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/reset"
+	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/listing"
 )
@@ -30,27 +30,21 @@ type Source struct {
 
 // Request selects the data to collect.
 type Request struct {
-	Scope
+	Selection
 	// Reads returns what to read on a host, besides what every run needs. It may be nil.
 	Reads func(name string) facts.Scope
 	// Keys holds the CAs and keys for a new cluster. If a cluster exists, Collect overwrites it with that
 	// cluster's.
 	Keys *trust.Bundle
-	// Installed returns the units and files that drover may have installed on a host. Only a reset needs it.
-	Installed func(name string) reset.Host
 	// Inspect tolerates hosts whose membership file names another cluster or host: they are left out when the cluster
 	// is identified.
 	Inspect bool
-	// Health also reads what only `drover check` and `drover status` report: API.Kubelets, Etcd.Full,
-	// the snapshots of etcd in the probes of masters, and Service in those of BIG-IPs. With Inspect, it asks the units too.
+	// Health also looks for faults that no plan depends on: API.Kubelets, API.Balancing, Etcd.Full, the snapshots of etcd
+	// in the probes of masters, and Service in those of BIG-IPs.
 	Health bool
-	// Widens reports whether, given this state, the caller will call Collect again with more hosts. The pods are then
-	// not listed in this call. It may be nil.
-	Widens func(*State) bool
+	// Units also asks each unit whether it works, and reads more of each host's vitals.
+	Units bool
 }
-
-// errNotAsked marks data that was not collected because the request did not need it.
-var errNotAsked = errors.New("it was not asked for")
 
 // collector holds the working data of one call of Collect, and the State that it fills in.
 type collector struct {
@@ -58,55 +52,83 @@ type collector struct {
 	want Request
 	*State
 
+	reader    *Reader
 	prober    facts.Prober
 	firstKeys *trust.Bundle // credentials from the first master; nil if it could not provide them
 	unitFails chan struct{} // closed once a unit is known not to work; nil if the units are not asked
 }
 
 // Collect connects to the hosts, reads their state with one script each (the probe), and then queries the
-// API and etcd. Failures are recorded in the State; the only error returned is an *InterruptedError.
-func (s Source) Collect(ctx context.Context, want Request) (*State, error) {
+// API and etcd. The Reader reads more on demand. Failures are recorded in the State; the only error returned
+// is an *InterruptedError.
+func (s Source) Collect(ctx context.Context, want Request) (*State, *Reader, error) {
 	c := &collector{Source: s, want: want, State: &State{
 		Probes: map[string]facts.Snapshot{}, Unreachable: map[string]error{},
 	}}
 	c.probeAll(ctx)
 	if ctx.Err() != nil { // do not report canceled probes as unreachable hosts
-		return nil, c.interrupted(ctx)
+		return nil, nil, c.interrupted(ctx)
 	}
-	copies := copyFinder{c}
-	copies.underOtherNames(ctx)
+	c.copiesUnderOtherNames(ctx)
 	s.afterProbes(ctx, c)
-	if copies.underSameNames(ctx) { // they have counted as members so far
+	if c.copiesUnderSameNames(ctx) { // they have counted as members so far
 		c.State.Access.Close()
 		s.afterProbes(ctx, c)
 	}
 	if ctx.Err() != nil { // the cancellation may have left the state incomplete
-		return nil, c.interrupted(ctx)
+		return nil, nil, c.interrupted(ctx)
 	}
-	return c.State, nil
+	return c.State, c.reader, nil
 }
 
 // afterProbes collects all of the state but the probes: it identifies the cluster from them, and asks it.
 func (s Source) afterProbes(ctx context.Context, c *collector) {
 	c.Cluster, c.State = s.Cluster, &State{
-		Probes: c.Probes, Unreachable: c.Unreachable, Machines: map[string]Lookup{}, Made: map[string]Made{},
-		API:  API{NodesErr: errNotAsked, LoadErr: errNotAsked, WorkloadsErr: errNotAsked, Serving: errNotAsked},
-		Etcd: Etcd{Disputed: errNotAsked}, Runs: Runs{Err: errNotAsked},
+		Probes: c.Probes, Unreachable: c.Unreachable, Machines: map[string]Lookup{}, Etcd: Etcd{Disputed: errUnconfirmed},
 	}
-	c.lookForTraces(ctx)
-	recoveries := recoveryFinder{c, s.Cluster}
-	recoveries.leaveOut()
+	c.leaveOutLost()
 	c.Masters = c.recordedMasters()
-	recoveries.identify(ctx)
-	leaveOutFull(c)
+	c.identify(ctx)
+	c.leaveOutFull()
 	c.State.Access = c.access()
+	c.reader = &Reader{source: s, state: c.State, direct: c.State.Access}
 	if c.Phase == identity.Existing {
-		recordServices, recordUnits := c.askServices(ctx), askUnits(ctx, c)
+		recordServices, recordUnits := c.askServices(ctx), c.askUnits(ctx)
 		c.askCluster(ctx)
 		recordServices()
 		recordUnits()
+	} else {
+		c.API.NodesErr = cmp.Or(c.Err, c.KeysErr, cluster.ErrNoCluster)
 	}
-	recoveries.askForRecovery(ctx)
+	c.useGivenKeys()
+}
+
+// identify decides whether the cluster exists (Phase) and which master has its CAs (CAHolder). On empty masters, the
+// cluster is that of the given keys, if there are any.
+func (c *collector) identify(ctx context.Context) {
+	c.Result, c.Err = identity.Of(c.Cluster, c.own())
+	if keys := c.want.GivenKeys; keys != nil && c.Phase != identity.Existing {
+		c.Result, c.Err = identity.Result{Phase: identity.Beginning}, identity.Restorable(c.Cluster, c.Probes, keys.UID())
+		*c.want.Keys, c.UID = *keys, keys.UID()
+		return
+	}
+	if c.Err == nil {
+		if c.KeysErr = c.readKeys(ctx); c.KeysErr != nil {
+			c.Result = identity.Result{}
+		}
+	}
+}
+
+// useGivenKeys makes the given keys those of the run, if the masters have others. Theirs were needed until now, to ask
+// whether etcd has a quorum.
+func (c *collector) useGivenKeys() {
+	keys := c.want.GivenKeys
+	if keys == nil || !slices.ContainsFunc(trust.Files(), func(f pki.File) bool { return keys.Digest(f.Path) != c.want.Keys.Digest(f.Path) }) {
+		return
+	}
+	c.State.Access.Close()
+	*c.want.Keys = *keys
+	c.State.Access = c.access()
 }
 
 // own returns the probe results from which the cluster is identified: all of them or, with Request.Inspect, all but

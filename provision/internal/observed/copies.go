@@ -22,7 +22,8 @@ import (
 
 // This file tells a copy of a member from the member itself. Nothing on a disk can: a copy has the membership file,
 // the keys and often the machine-id. So the original is the machine that has the member's address, and a machine that
-// claims to be the member without that address is a copy while the original answers.
+// claims to be the member without that address is a copy while the original answers. Only a host with another name or
+// address than it joined with costs further commands.
 
 // Copy describes a machine that has the disk of a member.
 type Copy struct {
@@ -36,10 +37,6 @@ type Copy struct {
 	epoch uint64 // of the fleet lock, on the copy
 }
 
-// copyFinder finds the copies among the probed hosts. Only a host with another name or address than it joined with
-// costs further commands.
-type copyFinder struct{ *collector }
-
 // suspect is a host whose machine may be a copy.
 type suspect struct {
 	inventory.Host
@@ -47,9 +44,9 @@ type suspect struct {
 	homes []netip.Addr // where the original may be, the most likely first; some may be invalid
 }
 
-// underOtherNames leaves out the copies that the inventory has under another name than the original's. It needs no
+// copiesUnderOtherNames leaves out the copies that the inventory has under another name than the original's. It needs no
 // cluster, so it comes before the cluster is identified.
-func (c copyFinder) underOtherNames(ctx context.Context) {
+func (c *collector) copiesUnderOtherNames(ctx context.Context) {
 	var all []suspect
 	for _, h := range c.want.Hosts {
 		snap := c.Probes[h.Name]
@@ -58,12 +55,12 @@ func (c copyFinder) underOtherNames(ctx context.Context) {
 			all = append(all, suspect{h, note, []netip.Addr{listed.Address, snap.Address}})
 		}
 	}
-	c.leaveOut(ctx, all)
+	c.leaveOutCopies(ctx, all)
 }
 
-// underSameNames leaves out the copies to which the inventory gives the original's name. It reports whether there
+// copiesUnderSameNames leaves out the copies to which the inventory gives the original's name. It reports whether there
 // were any.
-func (c copyFinder) underSameNames(ctx context.Context) bool {
+func (c *collector) copiesUnderSameNames(ctx context.Context) bool {
 	known := make(map[string]netip.Addr, len(c.API.Nodes))
 	for _, n := range c.API.Nodes {
 		known[n.Name] = n.Address
@@ -79,12 +76,12 @@ func (c copyFinder) underSameNames(ctx context.Context) bool {
 			all = append(all, suspect{h, note, []netip.Addr{known[h.Name], snap.Address}})
 		}
 	}
-	return c.leaveOut(ctx, all)
+	return c.leaveOutCopies(ctx, all)
 }
 
-// leaveOut examines the suspects, and moves the copies among them from Probes to Unreachable, so that nothing is
-// concluded from their keys, locks and data. It reports whether there were any.
-func (c copyFinder) leaveOut(ctx context.Context, all []suspect) (found bool) {
+// leaveOutCopies examines the suspects, and moves the copies among them from Probes to Unreachable, so that nothing
+// is concluded from their keys, locks and data. It reports whether there were any.
+func (c *collector) leaveOutCopies(ctx context.Context, all []suspect) (found bool) {
 	if len(all) == 0 || identity.TwoClusters(c.Cluster, c.Probes) { // whose copy it is would not be known
 		return false
 	}
@@ -100,7 +97,7 @@ func (c copyFinder) leaveOut(ctx context.Context, all []suspect) (found bool) {
 		found, c.Unreachable[e.Host] = true, e
 		e.Copy.epoch = epochOf(c.Probes[e.Host])
 		delete(c.Probes, e.Host)
-		if !slices.Contains(c.want.Reset, e.Host) {
+		if !c.want.Wipes(e.Host) {
 			c.Fleet.Disconnect(e.Host)
 		}
 		if isMaster(c.Cluster, e.Host) { // the credentials may have come from it
@@ -111,7 +108,7 @@ func (c copyFinder) leaveOut(ctx context.Context, all []suspect) (found bool) {
 }
 
 // examine looks for the original of a suspect. It returns nil if the suspect is the member itself.
-func (c copyFinder) examine(ctx context.Context, s suspect) (doubt *LeftOutError) {
+func (c *collector) examine(ctx context.Context, s suspect) (doubt *LeftOutError) {
 	here := c.Probes[s.Name]
 	for _, at := range slices.Compact(s.homes) {
 		if !at.IsValid() || at == s.Address {
@@ -172,7 +169,7 @@ const lookLimit = 10 * time.Second
 
 // lookAt probes the machine that has an address. If the inventory does not list it, both the suspect's SSH settings
 // and the default ones are tried. The probe of a known copy is empty.
-func (c copyFinder) lookAt(ctx context.Context, s suspect, at netip.Addr) (snap facts.Snapshot, err error) {
+func (c *collector) lookAt(ctx context.Context, s suspect, at netip.Addr) (snap facts.Snapshot, err error) {
 	look := func(h inventory.Host) (facts.Snapshot, error) {
 		ctx, cancel := context.WithTimeout(ctx, lookLimit)
 		defer cancel()
@@ -220,7 +217,7 @@ func hasAddress(ctx context.Context, r host.Reader, at netip.Addr) (bool, error)
 }
 
 // signOfLife says why a member may still run at an address where drover cannot log in, or returns "".
-func (c copyFinder) signOfLife(ctx context.Context, s suspect, at netip.Addr) string {
+func (c *collector) signOfLife(ctx context.Context, s suspect, at netip.Addr) string {
 	node := c.Node(s.Name)
 	if c.API.NodesErr == nil && !node.Exists() && s.Role == inventory.RoleNode { // it was removed
 		return ""
@@ -243,7 +240,7 @@ func (c copyFinder) signOfLife(ctx context.Context, s suspect, at netip.Addr) st
 const heartbeatLimit = 15 * time.Second
 
 // otherHeartbeats returns "" unless the member's Node may get heartbeats that are not the suspect's.
-func (c copyFinder) otherHeartbeats(ctx context.Context, s suspect) string {
+func (c *collector) otherHeartbeats(ctx context.Context, s suspect) string {
 	runs, err := c.Fleet.Reader(s.Name).Probe(ctx, host.Cmd{Argv: []string{"systemctl", "is-active", manifests.KubeletUnit}})
 	if err == nil && runs.Exit == 0 {
 		return ""

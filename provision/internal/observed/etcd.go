@@ -2,6 +2,7 @@ package observed
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -10,40 +11,31 @@ import (
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/evidence"
+	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/trust"
 )
 
-// etcdFinder collects what State.Etcd says about the members' data.
-type etcdFinder struct{ *collector }
+// errUnconfirmed is Etcd.Disputed until etcd is asked.
+var errUnconfirmed = errors.New("no quorum has confirmed them")
 
-// ask finds the members that cannot start. If there is one, or the command needs it, it also reads etcd's status and
+// askEtcd finds the members that cannot start. If there is one, or if needed is set, it also reads etcd's status and
 // compares the members. Otherwise it sends nothing.
-func (c etcdFinder) ask(ctx context.Context, access *cluster.Client, needed bool) {
-	e := &c.Etcd
-	if e.Broken = c.broken(ctx); !needed && len(e.Broken) == 0 {
-		return
-	}
-	e.Status, e.Members, e.Disputed = agreed(ctx, access)
-	for _, m := range e.Status.Members {
-		if m.Answers() { // it has started since the probe
-			delete(e.Broken, m.Name)
-		}
-	}
-	if !c.want.Defragments {
-		e.Agreement = c.compare(ctx, access)
+func (c *collector) askEtcd(ctx context.Context, needed bool) {
+	if c.Etcd.Broken = c.broken(ctx); needed || len(c.Etcd.Broken) > 0 {
+		c.Etcd = c.reader.Etcd(ctx)
 	}
 }
 
 // compare also counts the members that have found a difference themselves, at their start.
-func (c etcdFinder) compare(ctx context.Context, access *cluster.Client) etcd.Agreement {
-	a := cluster.CompareEtcd(ctx, access, c.Etcd.Status)
-	for _, name := range slices.Sorted(maps.Keys(c.Etcd.Broken)) {
-		if c.Etcd.Broken[name] != evidence.EtcdDiffers {
+func compare(ctx context.Context, access *cluster.Client, e Etcd) etcd.Agreement {
+	a := cluster.CompareEtcd(ctx, access, e.Status)
+	for _, name := range slices.Sorted(maps.Keys(e.Broken)) {
+		if e.Broken[name] != evidence.EtcdDiffers {
 			continue
 		}
 		a = a.Apart(name)
-		for _, m := range c.Etcd.Status.Members {
+		for _, m := range e.Status.Members {
 			if m.Err == nil && !m.Learner { // without a quorum, those that run cannot be compared with each other
 				a = a.Apart(m.Name)
 			}
@@ -52,8 +44,11 @@ func (c etcdFinder) compare(ctx context.Context, access *cluster.Client) etcd.Ag
 	return a
 }
 
+// BrokenScope is what the probe of a master has to read for Etcd.Broken. That of a target does.
+func BrokenScope() facts.Scope { return facts.Scope{Units: []string{manifests.EtcdUnit}} }
+
 // broken returns the known causes of the masters whose etcd has failed, or is starting.
-func (c etcdFinder) broken(ctx context.Context) map[string]evidence.EtcdCause {
+func (c *collector) broken(ctx context.Context) map[string]evidence.EtcdCause {
 	names := slices.DeleteFunc(inventory.Names(c.Cluster.KubeMasters), func(name string) bool {
 		unit := c.Probes[name].Units[manifests.EtcdUnit]
 		return !identity.HasNote(c.Probes[name]) || unit.Active != "activating" && unit.Active != "failed"

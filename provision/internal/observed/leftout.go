@@ -54,9 +54,9 @@ func (s *State) KnownAt(name string) netip.Addr {
 }
 
 // leaveOutFull leaves out the hosts of a running cluster that cannot be written to. A host that the command is about,
-// by name, is left to the preflight or to its removal.
-func leaveOutFull(c *collector) {
-	if c.Phase != identity.Existing || !c.want.Changes() || c.want.Inspect || c.want.Recover != nil {
+// by name, is left to the preflight or to its removal. So are all hosts of a cluster that is given other keys.
+func (c *collector) leaveOutFull() {
+	if c.Phase != identity.Existing || !c.want.Changes() || c.want.Inspect || c.want.GivenKeys != nil {
 		return
 	}
 	partial := c.want.Partial(c.Cluster)
@@ -68,4 +68,14 @@ func leaveOutFull(c *collector) {
 			c.Unreachable[h.Name] = &LeftOutError{Host: h.Name, Why: full[0].Summary, Fix: full[0].Fix}
 		}
 	}
+}
+
+// RequireMasters returns why a master of the cluster is left out, if one is.
+func (s *State) RequireMasters() error {
+	for _, name := range slices.Sorted(slices.Values(s.Masters)) {
+		if why := s.LeftOut(name); why != nil {
+			return why
+		}
+	}
+	return nil
 }

@@ -17,14 +17,13 @@ import (
 	"github.com/droverctl/drover/provision/internal/puppet"
 )
 
-// machineFinder locates the machines that a run removes or replaces, and probes them: it reads their state over SSH.
+// This file locates the machines that a run removes or replaces, and probes them: it reads their state over SSH.
 // The inventory may no longer list such a machine, so its address can come from the cluster or from the history of
 // earlier runs. Machines that cannot be used are recorded in State.Unreachable, with the reason.
-type machineFinder struct{ *collector }
 
 // askMachines finds the machines that leave the cluster, and connects to those that the
 // inventory does not list.
-func (c machineFinder) askMachines(ctx context.Context) {
+func (c *collector) askMachines(ctx context.Context) {
 	if c.API.NodesErr != nil || len(c.want.Leaving)+len(c.want.Replaced) == 0 {
 		return
 	}
@@ -42,7 +41,7 @@ func (c machineFinder) askMachines(ctx context.Context) {
 }
 
 // leaving looks up a machine that is to be removed, and probes it if the inventory does not list it.
-func (c machineFinder) leaving(ctx context.Context, name string, known []cluster.Machine) Lookup {
+func (c *collector) leaving(ctx context.Context, name string, known []cluster.Machine) Lookup {
 	m := Lookup{Machine: cluster.Machine{Name: name}}
 	if i := slices.IndexFunc(known, func(k cluster.Machine) bool { return k.Name == name }); i >= 0 {
 		m.Machine = known[i]
@@ -54,8 +53,8 @@ func (c machineFinder) leaving(ctx context.Context, name string, known []cluster
 	machineID := m.Node.Machine
 	if !m.IsMember() { // the cluster does not know it either; an interrupted removal may have recorded its address
 		m.Remains, m.Err = c.remains(ctx, name)
-		c.askRuns(ctx)
-		if was, begun := history.Unfinished(c.Runs.All, name); begun {
+		m.Runs = c.reader.Runs(ctx)
+		if was, begun := history.Unfinished(m.Runs.All, name); begun {
 			m.Address, machineID = was.Address, was.ID
 		}
 	}
@@ -77,7 +76,7 @@ func (c machineFinder) leaving(ctx context.Context, name string, known []cluster
 
 // replaced looks up a worker node that is being replaced. It connects to the old machine under
 // PreviousName, unless an inventory host now has that address.
-func (c machineFinder) replaced(ctx context.Context, h inventory.Host) Lookup {
+func (c *collector) replaced(ctx context.Context, h inventory.Host) Lookup {
 	node := c.Node(h.Name)
 	m := Lookup{Machine: cluster.Machine{Name: h.Name, Address: node.Address, Master: node.Master, Node: node}}
 	snap, reached := c.Probes[h.Name]
@@ -110,7 +109,7 @@ func (c machineFinder) replaced(ctx context.Context, h inventory.Host) Lookup {
 func PreviousName(name string, address netip.Addr) string { return name + "@" + address.String() }
 
 // remains reports whether a deleted Node still has Calico address blocks or pods, as after an interrupted removal.
-func (c machineFinder) remains(ctx context.Context, name string) (bool, error) {
+func (c *collector) remains(ctx context.Context, name string) (bool, error) {
 	blocks, err := c.API.Snapshot.Blocks(ctx)
 	if err != nil || len(blocks[name]) > 0 {
 		return err == nil, err
@@ -125,7 +124,7 @@ func (c machineFinder) remains(ctx context.Context, name string) (bool, error) {
 
 // find probes the machine at a node's address, using the given connection name and the inventory's default
 // SSH settings, and verifies that it is still that node's machine.
-func (c machineFinder) find(ctx context.Context, name string, h inventory.Host, node kube.NodeState) (facts.Snapshot, error) {
+func (c *collector) find(ctx context.Context, name string, h inventory.Host, node kube.NodeState) (facts.Snapshot, error) {
 	snap, err := c.probeAt(ctx, name, node.Address)
 	// Dead lets the command remove an unreachable machine without resetting it, so rule out a transient failure.
 	if err != nil && c.want.Dead {
@@ -138,7 +137,7 @@ func (c machineFinder) find(ctx context.Context, name string, h inventory.Host, 
 	return snap, err
 }
 
-func (c machineFinder) probeAt(ctx context.Context, name string, address netip.Addr) (facts.Snapshot, error) {
+func (c *collector) probeAt(ctx context.Context, name string, address netip.Addr) (facts.Snapshot, error) {
 	h, err := c.Fleet.Connect(ctx, inventory.Host{Name: name, Address: address, SSH: c.Cluster.SSH})
 	if err != nil {
 		return facts.Snapshot{}, err

@@ -46,7 +46,7 @@ func TestAddressOfAnUnlistedNodeIsTaken(t *testing.T) {
 		Source: Source{Cluster: &inventory.Cluster{Name: "c", KubeNodes: []inventory.Host{{Name: "n12", Role: inventory.RoleNode, Address: at}}}},
 		State:  &State{Unreachable: map[string]error{}},
 	}
-	m := machineFinder{&c}.leaving(t.Context(), "n9", []cluster.Machine{{Name: "n9", Address: at, Master: true, Node: kube.NodeState{Name: "n9"}}})
+	m := c.leaving(t.Context(), "n9", []cluster.Machine{{Name: "n9", Address: at, Master: true, Node: kube.NodeState{Name: "n9"}}})
 	if !m.IsMember() || !m.Master || m.Address.IsValid() {
 		t.Errorf("%+v", m)
 	}

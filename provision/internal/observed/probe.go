@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/identity"
@@ -23,12 +22,19 @@ const largeFleet = 256
 
 // probeAll connects to all hosts and reads their current state with one script per host (the probe).
 func (c *collector) probeAll(ctx context.Context) {
-	always := facts.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.Recover.scope(), facts.Scope{PodNetwork: c.Cluster.PodCIDR})
-	if always.Vitals = survey.StoragePart(); c.want.forStatus() {
+	always := facts.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.ReadOnAll, facts.Scope{PodNetwork: c.Cluster.PodCIDR})
+	if always.Vitals = survey.StoragePart(); c.want.Units {
 		always.Vitals = survey.ChangingPart(preflight.Files(c.Cluster))
 	}
 	if !c.want.Health { // check and status take no lock
 		always = always.And(epochScope())
+	}
+	onMasters := always.And(c.want.ReadOnMasters)
+	if c.want.Health {
+		onMasters = onMasters.And(snapshot.Scope())
+	}
+	if len(c.want.Wiped)+len(c.want.Leaving) > 0 {
+		onMasters = onMasters.And(BrokenScope())
 	}
 	var mu sync.Mutex
 	type prober func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
@@ -36,11 +42,8 @@ func (c *collector) probeAll(ctx context.Context) {
 	probe := func(hosts []inventory.Host, one prober) {
 		unreachable := c.Fleet.ConnectAll(ctx, hosts, func(ctx context.Context, h fleet.Reader) error {
 			base := always
-			if (c.want.Health || c.want.Upgrade != nil) && isMaster(c.Cluster, h.Name()) {
-				base = always.And(snapshot.Scope())
-			}
-			if (c.want.Recover != nil || len(c.want.Reset)+len(c.want.Leaving) > 0) && isMaster(c.Cluster, h.Name()) {
-				base = base.And(facts.Scope{Units: []string{manifests.EtcdUnit}}) // for Etcd.Broken
+			if isMaster(c.Cluster, h.Name()) {
+				base = onMasters
 			}
 			if c.want.Reads != nil {
 				base = base.And(c.want.Reads(h.Name()))
@@ -94,7 +97,7 @@ func (c *collector) probe(ctx context.Context, name string, scope facts.Scope) (
 	return c.prober.Probe(ctx, c.Fleet.Reader(name), scope)
 }
 
-// unreachableToRetry returns the hosts that failed to answer and that the command would therefore remove as dead (Scope.Dead).
+// unreachableToRetry returns the hosts that failed to answer and that the command would therefore remove as dead (Selection.Dead).
 // They get a second attempt, because a transient failure would otherwise leave a running machine without a reset.
 func (c *collector) unreachableToRetry() []inventory.Host {
 	return slices.DeleteFunc(slices.Clone(c.want.Hosts), func(h inventory.Host) bool {

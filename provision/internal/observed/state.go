@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/droverctl/drover/provision/internal/access"
 	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/calico"
 	"github.com/droverctl/drover/provision/internal/cluster"
@@ -41,8 +40,7 @@ type State struct {
 	Members  []cluster.Machine // Nodes and etcd members, whether in the inventory or not
 	Masters  []string          // etcd members or, if unavailable, masters with a membership file
 	Machines map[string]Lookup // machines being removed or replaced
-	Made     map[string]Made   // what drover has installed on the hosts to reset
-	Runs     Runs
+	Runs     Runs              // read only if a target has yet to join; commands call Reader.Runs
 }
 
 // API holds the data read from the Kubernetes API.
@@ -53,41 +51,24 @@ type API struct {
 	// Nodes lists all nodes. If NodesErr is set, the list is unknown, not empty.
 	Nodes    []kube.NodeState
 	NodesErr error
-	// Load holds the cluster's pods and nodes, unless LoadErr is set. It is read only if pods will be evicted.
-	Load    kube.Load
-	LoadErr error
 	// Peers maps each BIG-IP for which drover created a Calico BGPPeer to the state of its BGP password. It is
 	// read if hosts may join, or if the inventory has a BIG-IP.
 	Peers    map[string]calico.Peering
 	PeersErr error
-	// Workloads are the user workloads that a reset would stop, unless WorkloadsErr is set.
-	Workloads    []kube.Workload
-	WorkloadsErr error
-	// Serving is nil if a remaining master has a ready API server. It is checked only if masters are removed.
-	Serving error
-	// Kubelets is read only with Request.Health.
-	Kubelets Kubelets
-	// Balancing is read only with Request.Health, or with its Pods if pods will be evicted.
+	// Kubelets and Balancing are read only with Request.Health.
+	Kubelets  Kubelets
 	Balancing balancing.Found
-	// Kubeconfigs are read only if the CAs are rotated.
-	Kubeconfigs Kubeconfigs
 }
 
-// Kubeconfigs are those that `drover kubeconfig` has issued, unless Err is set.
-type Kubeconfigs struct {
-	Grants []access.Grant
-	Err    error
-}
-
-// Etcd holds the data read from etcd. Status and Members are read only if masters join, or are removed,
-// reset, upgraded or defragmented, or if one is Broken.
+// Etcd holds the data read from etcd. In a State it has Status, Members and Agreement only if masters join, leave, are
+// wiped or get other versions, if keys are given or differ, or if one is Broken. Reader.Etcd returns it with them.
 type Etcd struct {
 	Err     error // set if the members could not be listed
 	Status  etcd.Status
 	Members []etcd.Member // confirmed by a quorum
-	// Disputed says why Members is unknown: no quorum confirmed the list, or it was not requested.
+	// Disputed says why Members is unknown: no quorum has confirmed the list.
 	Disputed error
-	// Agreement is read with Status, except for a defragmentation.
+	// Agreement says whether the members hold the same data.
 	Agreement etcd.Agreement
 	// Broken has the masters whose etcd is known not to start with its data, by name.
 	Broken map[string]evidence.EtcdCause
@@ -97,11 +78,10 @@ type Etcd struct {
 	Full bool
 }
 
-// Runs is the history of drover runs stored on the masters. It is read if a machine joins, or if a machine
-// to remove is in neither the inventory nor the cluster.
+// Runs is the history of drover runs stored on the masters.
 type Runs struct {
 	All []history.Run
-	Err error // set if the history was not read
+	Err error // set if the history could not be read
 }
 
 // Lookup is the result of looking for a machine that is being removed or replaced.
@@ -113,6 +93,8 @@ type Lookup struct {
 	// removal.
 	Remains bool
 	Err     error // set if Remains could not be determined
+	// Runs is the history, if neither the inventory nor the cluster has the machine.
+	Runs Runs
 
 	epoch uint64 // of the fleet lock, on a replaced machine: State.Probes has its successor
 }

@@ -10,13 +10,10 @@ import (
 	"github.com/droverctl/drover/provision/internal/health"
 )
 
-// forStatus reports whether the request also reads what `drover apply` cannot mend, and `drover check` leaves out.
-func (r Request) forStatus() bool { return r.Inspect && r.Health }
-
 // askUnits asks the active units of all hosts whether they work. The function that it returns waits for them, and adds
 // their answers to the probes.
-func askUnits(ctx context.Context, c *collector) (record func()) {
-	if !c.want.forStatus() {
+func (c *collector) askUnits(ctx context.Context) (record func()) {
+	if !c.want.Units {
 		return func() {}
 	}
 	var hosts []inventory.Host

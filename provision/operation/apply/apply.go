@@ -1,6 +1,8 @@
 package apply
 
 import (
+	"context"
+
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/operation"
@@ -10,9 +12,14 @@ import (
 // joining any new masters.
 type Operation struct{}
 
-// Scope returns the hosts that the operation reads and may change: all of them.
-func (Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
+// Select returns the hosts that the operation reads and may change: all of them.
+func (Operation) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
 	return observed.Whole(c)
+}
+
+// Observe reads nothing more.
+func (o Operation) Observe(context.Context, *observed.Reader, *observed.State) (operation.Planner, error) {
+	return o, nil
 }
 
 // Plan returns the desired state that the inventory describes.
@@ -25,11 +32,13 @@ func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 // host.
 type Add struct{ Nodes []string }
 
-// Scope returns the new nodes. It includes the masters, which give access to the cluster, and the BIG-IPs, which
+// Select returns the new nodes. It includes the masters, which give access to the cluster, and the BIG-IPs, which
 // get the nodes as BGP neighbors.
-func (o Add) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
+func (o Add) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
 	return observed.Some(c, o.Nodes...)
 }
 
-// Plan returns the desired state of the new nodes. in.Desired is already limited to the hosts that Scope targets.
-func (Add) Plan(in operation.Input) (*operation.Proposal, error) { return Operation{}.Plan(in) }
+// Observe reads nothing more. The plan is that of an apply, as Input.Desired is limited to the hosts that Select targets.
+func (Add) Observe(context.Context, *observed.Reader, *observed.State) (operation.Planner, error) {
+	return Operation{}, nil
+}

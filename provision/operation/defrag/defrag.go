@@ -2,15 +2,18 @@ package defrag
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/quota"
 	"github.com/droverctl/drover/provision/operation"
 )
 
@@ -18,25 +21,36 @@ import (
 // compaction frees cannot be seen before it, and a step that is repeated does no harm.
 type Operation struct{}
 
-// Scope returns the masters. The API is not needed: it may be down because etcd is full.
-func (Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	return observed.Scope{Hosts: c.KubeMasters, AnyState: true, Defragments: true}
+// Select returns the masters.
+func (Operation) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
+	return observed.Selection{Hosts: c.KubeMasters}
+}
+
+// Assess does not ask for the API: it may be down because etcd is full.
+func (Operation) Assess(r assess.Request) (assess.Result, error) { return assess.AsItIs(r) }
+
+// defragmenting plans a defragmentation.
+type defragmenting struct{ etcd observed.Etcd }
+
+// Observe reads the status of etcd's members.
+func (Operation) Observe(ctx context.Context, r *observed.Reader, _ *observed.State) (operation.Planner, error) {
+	return defragmenting{r.EtcdStatus(ctx)}, nil
 }
 
 // Plan returns the compaction, a defragmentation of each voting member that answers, the leader last, and the clearing
 // of the alarm. It refuses if a member is corrupt, or if the quorum needs a member that could otherwise be spared.
-func (Operation) Plan(in operation.Input) (*operation.Proposal, error) {
+func (d defragmenting) Plan(in operation.Input) (*operation.Proposal, error) {
 	if err := cmp.Or(in.Observed.Err, in.Observed.KeysErr); err != nil {
 		return nil, err
 	}
 	if in.Observed.Phase != identity.Existing {
 		return nil, errors.New("there is no cluster yet: `drover apply` makes it")
 	}
-	s := in.Observed.Etcd.Status
-	if err := cmp.Or(intact(s), withQuorum(in.Observed.Etcd.Disputed)); err != nil {
+	s := d.etcd.Status
+	if err := cmp.Or(intact(s), withQuorum(d.etcd.Disputed)); err != nil {
 		return nil, err
 	}
-	p := &operation.Proposal{}
+	p := &operation.Proposal{Checks: operation.NoChecks(), Heeds: []string{quota.AlarmWithFix}}
 	var members []etcd.MemberStatus
 	for _, m := range s.Members {
 		_, probed := in.Observed.Probes[m.Name]

@@ -2,9 +2,11 @@ package drain
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/operation"
@@ -23,32 +25,54 @@ type Cordon struct{ Nodes []string }
 // interrupted `drover node remove` has stopped that.
 type Uncordon struct{ Nodes []string }
 
-// Scope returns the masters, through which the API is reached, and requests that the cluster's pods be listed.
-func (Drain) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	return observed.Scope{Hosts: c.KubeMasters, Workloads: true}
+// Select returns the masters, through which the API is reached.
+func (Drain) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
+	return observed.Selection{Hosts: c.KubeMasters}
 }
 
-// Scope returns the masters, through which the API is reached.
-func (Cordon) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	return observed.Scope{Hosts: c.KubeMasters}
+// Select returns the masters, through which the API is reached.
+func (Cordon) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
+	return observed.Selection{Hosts: c.KubeMasters}
 }
 
-// Scope returns the masters, through which the API is reached.
-func (Uncordon) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	return observed.Scope{Hosts: c.KubeMasters}
+// Select returns the masters, through which the API is reached.
+func (Uncordon) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
+	return observed.Selection{Hosts: c.KubeMasters}
+}
+
+// draining plans a drain.
+type draining struct {
+	Drain
+	pods     observed.Pods
+	services balancing.Found
+}
+
+// Observe lists the pods, and the Services that they serve.
+func (o Drain) Observe(ctx context.Context, r *observed.Reader, _ *observed.State) (operation.Planner, error) {
+	return draining{o, r.Pods(ctx), r.Services(ctx)}, nil
+}
+
+// Observe reads nothing more.
+func (o Cordon) Observe(context.Context, *observed.Reader, *observed.State) (operation.Planner, error) {
+	return o, nil
+}
+
+// Observe reads nothing more.
+func (o Uncordon) Observe(context.Context, *observed.Reader, *observed.State) (operation.Planner, error) {
+	return o, nil
 }
 
 // Plan returns the steps that cordon and drain each node. An unknown node is an error. Pods that would be lost
 // or cannot be evicted are reported as problems.
-func (o Drain) Plan(in operation.Input) (*operation.Proposal, error) {
+func (o draining) Plan(in operation.Input) (*operation.Proposal, error) {
 	if err := in.Observed.RequireNodes(o.Nodes...); err != nil {
 		return nil, err
 	}
-	if err := in.Observed.API.LoadErr; err != nil {
+	if err := o.pods.Err; err != nil {
 		return nil, err
 	}
-	p := &operation.Proposal{Problems: o.Options.Check(in.Observed.API.Load, o.Nodes...)}
-	p.Warnings = lastPods(in.Observed.API, o.Nodes)
+	p := &operation.Proposal{Problems: o.Options.Check(o.pods.Load, o.Nodes...)}
+	p.Warnings = o.lastPods()
 	o.Options.Balanced = len(in.Cluster.ServingBigIPs()) > 0
 	for _, name := range o.Nodes {
 		cordon := removal.Cordon(name, true)
@@ -61,12 +85,12 @@ func (o Drain) Plan(in operation.Input) (*operation.Proposal, error) {
 }
 
 // lastPods warns of each Service of type LoadBalancer that loses all its ready pods with one of the nodes.
-func lastPods(api observed.API, nodes []string) (warnings []string) {
-	if err := cmp.Or(api.Balancing.Err, api.Balancing.PodsErr); err != nil {
+func (o draining) lastPods() (warnings []string) {
+	if err := cmp.Or(o.services.Err, o.services.PodsErr); err != nil {
 		return []string{fmt.Sprintf("whether a Service of type LoadBalancer loses its last pods is not known: %v", err)}
 	}
-	for _, node := range nodes {
-		for _, service := range api.Balancing.Losing(api.Load.Evicted(node)) {
+	for _, node := range o.Nodes {
+		for _, service := range o.services.Losing(o.pods.Load.Evicted(node)) {
 			warnings = append(warnings, fmt.Sprintf("%s has the last ready pods of the Service %s: its requests fail until they are ready elsewhere. "+
 				"To avoid that, run `drover node cordon %[1]s` and add a replica first", node, service))
 		}

@@ -1,6 +1,7 @@
 package password
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,9 +28,14 @@ type Operation struct {
 // Random returns a new password for Operation.Mesh.
 func Random() inventory.Secret { return desired.NewMeshPassword() }
 
-// Scope returns all hosts, whose sessions are read, and the BIG-IPs that drover manages.
-func (Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	return observed.Scope{Hosts: observed.AllHosts(c)}
+// Select returns all hosts, whose sessions are read, and the BIG-IPs that drover manages.
+func (Operation) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
+	return observed.Selection{Hosts: observed.AllHosts(c)}
+}
+
+// Observe reads nothing more.
+func (o Operation) Observe(context.Context, *observed.Reader, *observed.State) (operation.Planner, error) {
+	return o, nil
 }
 
 // Plan returns a step for each BIG-IP whose password differs, and last the step of the mesh. It refuses if one of these

@@ -13,8 +13,10 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/backup"
 	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -91,15 +93,21 @@ func (o Operation) source() string {
 	return o.From.file.Manifest.Snapshot.SHA256
 }
 
-// Scope returns all hosts, because each has a load balancer and gets the record. Only a restore has a target: the
+// Select returns all hosts, because each has a load balancer and gets the record. Only a restore has a target: the
 // master that it installs.
-func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	s := observed.Scope{Hosts: c.Hosts(), Recover: &observed.Recover{Lost: o.Lost}, SkipUnreachable: true}
+func (o Operation) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
+	s := observed.Selection{
+		Hosts: c.Hosts(), Lost: o.Lost, SkipUnreachable: true,
+		ReadOnAll: facts.Scope{Paths: []string{manifests.HAProxyConfigPath, identity.KubeletCert}}, ReadOnMasters: observed.BrokenScope(),
+	}
 	if o.From != nil {
-		s.Recover.Keys, s.Targets = o.From.file.Keys, map[string]bool{o.target(c): true}
+		s.GivenKeys, s.Targets = o.From.file.Keys, map[string]bool{o.target(c): true}
 	}
 	return s
 }
+
+// Assess asks for neither a quorum nor the API. The members are the concern of Plan.
+func (Operation) Assess(r assess.Request) (assess.Result, error) { return assess.Hosts(r) }
 
 // target returns the master that a backup is restored on, or "".
 func (o Operation) target(c *inventory.Cluster) string {
@@ -113,7 +121,7 @@ func (o Operation) target(c *inventory.Cluster) string {
 
 // recovering builds the proposal of a recovery.
 type recovering struct {
-	Operation
+	planner
 	in       operation.Input
 	seen     observed.Recovery
 	p        *operation.Proposal
@@ -125,8 +133,8 @@ type recovering struct {
 // Plan returns the steps, or refuses. First the survivor records the recovery as unfinished, which keeps other commands
 // from changing the cluster. Then all hosts record it and their load balancers drop the other masters, which are stopped
 // if they run. Only then are etcd's data replaced. Last, the Nodes of the other masters are deleted.
-func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
-	r := &recovering{Operation: o, in: in, seen: in.Observed.Etcd.Recovery, p: &operation.Proposal{}}
+func (o planner) Plan(in operation.Input) (*operation.Proposal, error) {
+	r := &recovering{planner: o, in: in, seen: in.Observed.Etcd.Recovery, p: &operation.Proposal{Checks: o.checks(in)}}
 	if r.isDone() {
 		r.p.Warnings = []string{fmt.Sprintf("this recovery was made on %s, and etcd has its quorum", listing.Minute(r.seen.Latest.When))}
 		return r.p, nil
@@ -164,6 +172,17 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	return r.p, nil
 }
 
+// checks returns the preflight of the empty machine that a backup is to be restored on, as the only master. Nothing else
+// may hold up a recovery. Once that has begun, the preflight would take the restored data for another etcd's.
+func (o planner) checks(in operation.Input) []operation.Check {
+	if in.Observed.Phase == identity.Existing || in.Observed.Etcd.Recovery.Latest.Unfinished {
+		return operation.NoChecks()
+	}
+	target := o.target(o.listed)
+	alone := in.Cluster.Without(func(h inventory.Host) bool { return h.Role == inventory.RoleMaster && h.Name != target })
+	return []operation.Check{operation.Preflight{Of: alone}}
+}
+
 // orderKeys puts the keys and certificates of the control plane before the restored data, and its units after them.
 // Keys that differ from the backup's are first set aside, with the data that they belong to.
 func (r *recovering) orderKeys(set resource.Set, data *resource.Step) {
@@ -192,10 +211,10 @@ func (r *recovering) record() identity.Recovery {
 	}
 	lost := map[string]netip.Addr{}
 	maps.Copy(lost, latest.Lost)
-	for _, m := range r.seen.Listed.KubeMasters {
+	for _, m := range r.listed.KubeMasters {
 		lost[m.Name] = m.Address
 	}
-	for _, m := range r.seen.Gone {
+	for _, m := range r.gone {
 		lost[m.Name] = m.Address
 	}
 	delete(lost, r.survivor.Name)

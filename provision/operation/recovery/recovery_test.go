@@ -26,12 +26,12 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// world returns the input for a cluster with a node, and a master m1, m2… for each letter: "d" has etcd's data and
+// world returns what is read of a cluster with a node, and a master m1, m2… for each letter: "d" has etcd's data and
 // answers without a leader, "s" has them and has stopped, "e" is empty, and "-" is gone. Later masters have more of the log.
-func world(o Operation, masters string) operation.Input {
+func world(o Operation, masters string) (*planner, operation.Input) {
 	c, s := &inventory.Cluster{Name: "prod"}, &observed.State{UID: "u", Probes: map[string]facts.Snapshot{}}
 	c.Etcd.Version = "3.6.16"
-	r, unreachable := &s.Etcd.Recovery, map[string]error{}
+	p, r, unreachable := &planner{Operation: o, listed: c}, &s.Etcd.Recovery, map[string]error{}
 	member := func() facts.Snapshot { return facts.Snapshot{Texts: map[string]string{membership.Path: "uid=u\n"}} }
 	c.KubeNodes, s.Probes["n1"] = []inventory.Host{{Name: "n1", Role: inventory.RoleNode}}, member()
 	for i, kind := range masters {
@@ -41,10 +41,10 @@ func world(o Operation, masters string) operation.Input {
 		if kind != 'd' {
 			status.Err = errors.New("no answer")
 		}
-		s.Etcd.Status.Members = append(s.Etcd.Status.Members, status)
+		p.etcd.Status.Members = append(p.etcd.Status.Members, status)
 		switch kind {
 		case '-':
-			r.Gone = append(r.Gone, observed.Gone{Backend: manifests.Backend{Name: m.Name, Address: m.Address}})
+			p.gone = append(p.gone, gone{Backend: manifests.Backend{Name: m.Name, Address: m.Address}})
 			if !slices.Contains(o.Lost, m.Name) {
 				unreachable[m.Name] = status.Err
 			}
@@ -56,10 +56,10 @@ func world(o Operation, masters string) operation.Input {
 			s.Probes[m.Name] = probe
 		}
 	}
-	r.Listed, r.LeftOut = c, o.Lost
+	r.LeftOut = o.Lost
 	in := operation.Input{Cluster: r.Without(c), Observed: s, Unreachable: unreachable}
 	in.Desired.Inputs = desired.Inputs{Cluster: in.Cluster, Bundle: &trust.Bundle{}}
-	return in
+	return p, in
 }
 
 // from returns the restore of a backup that a version of etcd has made.
@@ -71,16 +71,18 @@ func from(cluster, version string) Operation {
 
 func TestRefusals(t *testing.T) {
 	lost := func(names ...string) Operation { return Operation{Lost: names} }
-	sign := func(s reach.Sign) func(*observed.State) {
-		return func(state *observed.State) { state.Etcd.Recovery.Gone[0].Sign = s }
+	sign := func(s reach.Sign) func(*planner, *observed.State) {
+		return func(p *planner, _ *observed.State) { p.gone[0].Sign = s }
 	}
 	for _, tt := range []struct {
 		o       Operation
 		masters string
-		change  func(*observed.State)
+		change  func(*planner, *observed.State)
 		want    string
 	}{
-		{lost("m3"), "dd-", func(s *observed.State) { s.Etcd.Status.Members[0].LeaderID, s.Etcd.Status.Members[1].LeaderID = 1, 1 }, "etcd has its quorum"},
+		{lost("m3"), "dd-", func(p *planner, _ *observed.State) {
+			p.etcd.Status.Members[0].LeaderID, p.etcd.Status.Members[1].LeaderID = 1, 1
+		}, "etcd has its quorum"},
 		{lost("m3"), "ss-", nil, "enough for a quorum"},
 		{lost("m2", "m3"), "ds-", nil, "m2 is not lost: drover has logged in"},
 		{lost("m2", "m3"), "d--", sign(reach.Sign{Text: "n1 connects", Sure: true}), "m2 is not lost: n1 connects"},
@@ -91,25 +93,25 @@ func TestRefusals(t *testing.T) {
 		{lost("m2", "m3", "m4"), "d--", nil, `has a master "m4"`},
 		{lost("m2", "m3"), "e--", nil, "--from FILE"},
 		{lost("m3", "m4", "m5"), "ds---", nil, "--survivor NAME"},
-		{lost("m2", "m3"), "d--", func(s *observed.State) { s.Etcd.Status.Members[0].Learner = true }, "no master is left"},
+		{lost("m2", "m3"), "d--", func(p *planner, _ *observed.State) { p.etcd.Status.Members[0].Learner = true }, "no master is left"},
 		{from("prod", "3.6.0"), "dee", nil, "m1 still has etcd's data"},
 		{from("prod", "3.6.0"), "ee-", nil, "m3 (10.0.0.3) does not answer"},
-		{from("prod", "3.6.0"), "ede", func(s *observed.State) {
+		{from("prod", "3.6.0"), "ede", func(_ *planner, s *observed.State) {
 			s.Etcd.Recovery.Latest = identity.Recovery{Number: 1, Survivor: "m2", From: "digest", Unfinished: true}
 		}, "`drover etcd recover --from b --identity k --survivor m2` goes on"},
 		{from("test", "3.6.0"), "eee", nil, `the backup is of the cluster "test"`},
 		{from("prod", "3.7.0"), "eee", nil, "made by etcd 3.7, and m1 would run etcd 3.6.16"},
 		{from("prod", "3.4.0"), "eee", nil, "made by etcd 3.4"},
-		{from("prod", "3.5.0"), "eee", func(s *observed.State) { // the minor version before is accepted, as in an upgrade
+		{from("prod", "3.5.0"), "eee", func(_ *planner, s *observed.State) { // the minor version before is accepted, as in an upgrade
 			s.Probes["m1"] = facts.Snapshot{Files: map[string]facts.File{trust.Files()[1].Path: {SHA256: "sha256:newer"}}}
 		}, "a key is never overwritten"},
 	} {
 		t.Run(tt.want, func(t *testing.T) {
-			in := world(tt.o, tt.masters)
+			read, in := world(tt.o, tt.masters)
 			if tt.change != nil {
-				tt.change(in.Observed)
+				tt.change(read, in.Observed)
 			}
-			p, err := tt.o.Plan(in)
+			p, err := read.Plan(in)
 			said := fmt.Sprint(err)
 			for _, problem := range p.Problems {
 				said += problem.Paragraph()
@@ -125,7 +127,8 @@ func TestRefusals(t *testing.T) {
 // and the node has dropped the others and has the record.
 func TestOrder(t *testing.T) {
 	o := Operation{Lost: []string{"m3", "m4", "m5"}}
-	p, err := o.Plan(world(o, "dde--"))
+	read, in := world(o, "dde--")
+	p, err := read.Plan(in)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,11 +151,12 @@ func TestBackupFromBeforeARotation(t *testing.T) {
 	}
 	o := from("prod", "3.6.0")
 	o.From.file.Keys = keys
-	in, key := world(o, "s"), pki.EncryptionFile()
+	read, in := world(o, "s")
+	key := pki.EncryptionFile()
 	probe := in.Observed.Probes["m1"]
 	probe.Files = map[string]facts.File{key.Path: {SHA256: "sha256:newer"}}
 	in.Observed.Probes["m1"] = probe
-	r := recovering{Operation: o, in: in, survivor: in.Cluster.KubeMasters[0], p: &operation.Proposal{}}
+	r := recovering{planner: *read, in: in, survivor: in.Cluster.KubeMasters[0], p: &operation.Proposal{}}
 	if err := r.checkBackup(); err != nil {
 		t.Fatal(err)
 	}

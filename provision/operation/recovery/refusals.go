@@ -11,14 +11,13 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/internal/versions"
 )
 
 // hasQuorum reports whether a read went through etcd's quorum.
 func (r *recovering) hasQuorum() bool {
-	s := r.in.Observed.Etcd.Status
+	s := r.etcd.Status
 	return s.Quorum().Has() && s.ReadErr == nil
 }
 
@@ -64,7 +63,7 @@ func (r *recovering) check() error {
 // and silent.
 func (r *recovering) checkLost() error {
 	if r.hasQuorum() && !dropsSide(r) {
-		return diag.WithFix(fmt.Errorf("etcd has its quorum (%s), so there is nothing to recover", r.in.Observed.Etcd.Status.Quorum()),
+		return diag.WithFix(fmt.Errorf("etcd has its quorum (%s), so there is nothing to recover", r.etcd.Status.Quorum()),
 			"`drover node remove NAME --unreachable` removes a master that is gone, and `drover node replace NAME` replaces it")
 	}
 	for _, name := range r.Lost {
@@ -75,11 +74,11 @@ func (r *recovering) checkLost() error {
 		case reached && (identity.HasNote(probe) || identity.HasEtcdData(probe)):
 			return diag.WithFix(fmt.Errorf("%s is not lost: drover has logged in there", name),
 				"if its etcd has stopped, `drover apply` starts it; if it is beyond repair, power it off")
-		case !reached && !slices.ContainsFunc(r.seen.Gone, func(m observed.Gone) bool { return m.Name == name }):
+		case !reached && !slices.ContainsFunc(r.gone, func(m gone) bool { return m.Name == name }):
 			return fmt.Errorf("neither the inventory nor the cluster has a master %q", name)
 		}
 	}
-	for _, m := range r.seen.Gone {
+	for _, m := range r.gone {
 		_, listed := r.in.Cluster.Host(m.Name) // not those named as lost
 		at, before := r.seen.Latest.Lost[m.Name]
 		switch {
@@ -89,7 +88,7 @@ func (r *recovering) checkLost() error {
 				"repair it, or power it off for good; if it is a new, empty machine, let drover log in there")
 		case !slices.Contains(r.Lost, m.Name) && (r.From == nil || listed && r.in.Unreachable[m.Name] != nil):
 			return diag.WithFix(fmt.Errorf("%s (%s) does not answer, and is not named as lost", m.Name, m.Address),
-				"bring it back. Only if all that do not answer are gone for good, "+r.withAllLost(r.in.Observed).command())
+				"bring it back. Only if all that do not answer are gone for good, "+r.withAllLost().command())
 		case m.Sign.Text != "" && !r.PoweredOff:
 			r.p.Problems = append(r.p.Problems, diag.Problem{Summary: fmt.Sprintf("%s may still run: %s", m.Name, m.Sign.Text), Override: "--powered-off"})
 		}
@@ -103,11 +102,11 @@ func (r *recovering) findSurvivor() (string, error) {
 		return r.seen.Latest.Survivor, nil
 	}
 	if dropsSide(r) {
-		return r.Survivor, checkSide(r.in.Observed.Etcd.Agreement, r.Survivor)
+		return r.Survivor, checkSide(r.etcd.Agreement, r.Survivor)
 	}
-	status, left := r.in.Observed.Etcd.Status, r.withData()
+	status, left := r.etcd.Status, r.withData()
 	left = slices.DeleteFunc(left, func(name string) bool { // a learner may lack most of the data
-		return r.in.Observed.Etcd.Broken[name].DataLost() ||
+		return r.etcd.Broken[name].DataLost() ||
 			slices.ContainsFunc(status.Members, func(m etcd.MemberStatus) bool { return m.Name == name && m.Learner })
 	})
 	voters := status.Quorum().Voters
@@ -154,7 +153,7 @@ func (r *recovering) findTarget() (string, error) {
 		return "", diag.WithFix(fmt.Errorf("%s still has etcd's data, which are probably newer than the backup", left[0]),
 			fmt.Sprintf("`drover status` says how to go on with them; if they are damaged, %s sets them aside", r.on(left[0]).command()))
 	}
-	if name := r.target(r.seen.Listed); name != "" {
+	if name := r.target(r.listed); name != "" {
 		return name, nil
 	}
 	return "", diag.WithFix(errors.New("no master is left to restore the backup on"), "put an empty machine into the inventory as a master")
@@ -190,9 +189,10 @@ func (b *Backup) otherKey(master facts.Snapshot) string {
 }
 
 // withAllLost returns the operation with all masters named as lost that do not answer.
-func (o Operation) withAllLost(s *observed.State) Operation {
-	for _, m := range s.Etcd.Recovery.Gone {
-		_, reached := s.Probes[m.Name] // at another address, where a backup can be restored
+func (r *recovering) withAllLost() Operation {
+	o := r.Operation
+	for _, m := range r.gone {
+		_, reached := r.in.Observed.Probes[m.Name] // at another address, where a backup can be restored
 		if !slices.Contains(o.Lost, m.Name) && (!reached || o.From == nil) {
 			o.Lost = append(slices.Clip(o.Lost), m.Name)
 		}

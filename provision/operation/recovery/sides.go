@@ -16,7 +16,7 @@ import (
 // This file has the recovery of an etcd whose members hold different data. It may have its quorum.
 
 // dropsSide reports whether members differ, and the recovery has not begun.
-func dropsSide(r *recovering) bool { return !r.goesOn && r.in.Observed.Etcd.Agreement.Differs() }
+func dropsSide(r *recovering) bool { return !r.goesOn && r.etcd.Agreement.Differs() }
 
 // checkSide refuses unless the operator has chosen a member whose data were compared.
 func checkSide(a etcd.Agreement, survivor string) error {
@@ -35,7 +35,7 @@ func dropped(r *recovering) []string {
 	if !dropsSide(r) {
 		return nil
 	}
-	e := r.in.Observed.Etcd
+	e := r.etcd
 	return slices.DeleteFunc(r.withData(), func(name string) bool {
 		return slices.Contains(e.Agreement.SideOf(r.survivor.Name), name) || e.Broken[name].DataLost()
 	})
@@ -44,7 +44,7 @@ func dropped(r *recovering) []string {
 // saveDropped adds the steps that save the dropped data where a reset leaves them, and returns their IDs.
 func saveDropped(r *recovering) (ids []plan.ID) {
 	for _, name := range dropped(r) {
-		serves := slices.ContainsFunc(r.in.Observed.Etcd.Agreement.Sides, func(s etcd.Side) bool {
+		serves := slices.ContainsFunc(r.etcd.Agreement.Sides, func(s etcd.Side) bool {
 			return s.Serves && slices.Contains(s.Members, name)
 		})
 		step := resource.Once(plan.NewID(name, "snapshot", "of the data that are dropped"), nil, plan.State{"taken": "now"}, nil, func(ctx context.Context, w resource.Env) error {

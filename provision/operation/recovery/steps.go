@@ -40,8 +40,8 @@ func (r *recovering) begun() resource.Step {
 
 // stillLost returns an error if a lost master accepts a connection from the survivor.
 func (r *recovering) stillLost(ctx context.Context, c *cluster.Client) error {
-	errs := make(chan error, len(r.seen.Gone))
-	for _, m := range r.seen.Gone {
+	errs := make(chan error, len(r.gone))
+	for _, m := range r.gone {
 		go func() {
 			var err error
 			if r.seen.Latest.Lost[m.Name] != m.Address {
@@ -53,7 +53,7 @@ func (r *recovering) stillLost(ctx context.Context, c *cluster.Client) error {
 		}()
 	}
 	var err error
-	for range r.seen.Gone {
+	for range r.gone {
 		err = errors.Join(err, <-errs)
 	}
 	return err

@@ -23,7 +23,7 @@ const mostNamed = 10
 func (r *recovering) warn() {
 	if dropsSide(r) {
 		r.warnf("%s. The cluster loses what only %s had, such as pods: those data are saved in %s there",
-			r.in.Observed.Etcd.Agreement, strings.Join(dropped(r), ", "), snapshot.DroppedDir)
+			r.etcd.Agreement, strings.Join(dropped(r), ", "), snapshot.DroppedDir)
 	}
 	if r.From == nil {
 		r.warnf("%s becomes the only member of etcd. Writes that had not reached it are lost, also if they were acknowledged: "+
@@ -35,7 +35,7 @@ func (r *recovering) warn() {
 		r.warnf("%s: stopped, with etcd's data kept. After `drover reset %s`, `drover apply` lets them join", strings.Join(names, ", "), strings.Join(names, " "))
 	}
 	var gone, out []string
-	for _, m := range r.seen.Gone {
+	for _, m := range r.gone {
 		gone = append(gone, m.Name)
 	}
 	if slices.Sort(gone); len(gone) > 0 {
@@ -67,9 +67,9 @@ func (r *recovering) warnOfBackup() {
 	}
 	var joined, distrust []string
 	ca := pki.CAs()[0].Cert.Path
-	for _, node := range slices.Sorted(maps.Keys(r.seen.Pods)) {
+	for _, node := range slices.Sorted(maps.Keys(r.pods)) {
 		var ending []string
-		for _, p := range r.seen.Pods[node] {
+		for _, p := range r.pods[node] {
 			if !kept[p.UID] {
 				ending = append(ending, p.Namespace+"/"+p.Name)
 			}
@@ -84,8 +84,8 @@ func (r *recovering) warnOfBackup() {
 			distrust = append(distrust, node)
 		}
 	}
-	if unseen := slices.Sorted(maps.Keys(r.in.Unreachable)); len(unseen)+len(r.seen.PodErrs) > 0 {
-		unseen = slices.AppendSeq(unseen, maps.Keys(r.seen.PodErrs))
+	if unseen := slices.Sorted(maps.Keys(r.in.Unreachable)); len(unseen)+len(r.podErrs) > 0 {
+		unseen = slices.AppendSeq(unseen, maps.Keys(r.podErrs))
 		slices.Sort(unseen)
 		r.warnf("the pods on %s could not be listed: those that were made since the backup end, too", listing.Short(unseen, mostNamed))
 	}

@@ -16,13 +16,13 @@ import (
 // flag that overrides it, if there is one. room checks that the pods of the live nodes fit elsewhere.
 func (r *removing) disruption(room func(alive []string) diag.Problems) diag.Problems {
 	out, alive := r.unreachable()
-	return slices.Concat(out, room(alive), r.Drain.Check(r.in.Observed.API.Load, alive...))
+	return slices.Concat(out, room(alive), r.Drain.Check(r.pods.Load, alive...))
 }
 
 // unreachable returns the problems caused by unreachable hosts, and the names of the live nodes: those that
 // drover can reach or whose kubelet sends heartbeats. Pods can only be evicted from live nodes.
 func (r *removing) unreachable() (out diag.Problems, alive []string) {
-	load := r.in.Observed.API.Load
+	load := r.pods.Load
 	for _, n := range r.p.Leaving {
 		// n.On() names the connection to the machine that leaves. It is n.Name, except in a replacement, where
 		// n.Name refers to the new machine. If drover cannot connect, n.Reached is false and the error is in
@@ -65,7 +65,7 @@ func (r *removing) noRoom(names []string) diag.Problems {
 	if r.WithoutRoom {
 		return nil
 	}
-	load := r.in.Observed.API.Load
+	load := r.pods.Load
 	var out diag.Problems
 	if missing := load.WithoutRoom(names...); len(missing) > 0 {
 		text := "by their requests, these pods would find no room: " + listing.Short(missing, 10)

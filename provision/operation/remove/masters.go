@@ -21,7 +21,7 @@ import (
 // load balancers (an HAProxy on each host) through which hosts reach the API servers.
 
 // changesAllBalancers reports whether a master is removed from the local API load balancer of every host, so that
-// all hosts are in scope. There are no such load balancers if the inventory sets an API endpoint. For a machine
+// all hosts are selected. There are no such load balancers if the inventory sets an API endpoint. For a machine
 // that is not in the inventory, only the observed state (known, nil at first) shows whether it is a master.
 func (o Options) changesAllBalancers(c *inventory.Cluster, known *observed.State) bool {
 	named := func(h inventory.Host) bool { return o.has(h.Name) }
@@ -128,7 +128,7 @@ func (r *removing) refuseLeaving(all string, status etcd.Status) error {
 		r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%d masters are left, of which %d may fail: an even number survives no more than one less", left, (left-1)/2))
 	}
 	// The rest of the removal needs an API server.
-	if err := r.in.Observed.API.Serving; err != nil {
+	if err := r.serving; err != nil {
 		return diag.WithFix(fmt.Errorf("%s cannot be removed: no other API server is ready: %w", all, err),
 			"bring back one of those, for instance with `drover apply`")
 	}

@@ -23,8 +23,7 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// This file has the operations that remove or replace machines. For each, Scope selects the hosts to read and
-// change, and Plan turns their observed state into steps.
+// This file has the operations that remove or replace machines, and turns what was observed into their steps.
 
 // Options say which machines leave the cluster, and how.
 type Options struct {
@@ -55,83 +54,48 @@ type ReplaceMaster struct{ Name string }
 
 func (o Options) has(name string) bool { return slices.Contains(o.Names, name) }
 
-// Scope returns the machines, the masters and the BIG-IPs; or all hosts, if their load balancers have to
-// drop a master.
-func (o Operation) Scope(c *inventory.Cluster, known *observed.State) observed.Scope {
-	s := observed.Some(c, o.Names...)
-	s.Targets = nil // no host is reconciled with the inventory
-	if o.changesAllBalancers(c, known) {
-		s.Hosts = observed.AllHosts(c)
-	}
-	return o.leaving(s)
+// Plan returns the proposal of a removal.
+func (p planner) Plan(in operation.Input) (*operation.Proposal, error) {
+	r := newRemoving(in, p)
+	return r.p, p.plan(r)
 }
 
-// Scope returns all hosts. Those that stay are reconciled with the inventory.
-func (o Prune) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	s := observed.Whole(c)
-	maps.DeleteFunc(s.Targets, func(name string, _ bool) bool { return o.has(name) })
-	return o.leaving(s)
-}
-
-// leaving adds the machines to remove and the operator's flags to a scope, and requests that pods be listed.
-func (o Options) leaving(s observed.Scope) observed.Scope {
-	s.Leaving, s.Dead, s.WithoutRoom, s.Workloads = o.Names, o.Unreachable, o.WithoutRoom, true
-	return s
-}
-
-// Scope returns the nodes, with the masters and BIG-IPs.
-func (o Replace) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	s := observed.Some(c, o.Names...)
-	s.Replaced, s.Dead, s.Workloads = o.Names, o.Unreachable, true
-	return s
-}
-
-// Scope returns all hosts.
-func (o ReplaceMaster) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	s := observed.Whole(c)
-	s.Replaced = []string{o.Name}
-	return s
-}
-
-// Plan returns the removal steps, and the load balancers and BGP peerings without the machines.
-func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
-	r := newRemoving(in, o.Options)
+// remove proposes the removal steps, and the load balancers and BGP peerings without the machines.
+func (r *removing) remove() error {
 	r.staying = r.remainingMembers()
 	if err := r.find(); err != nil {
-		return r.p, err
+		return err
 	}
-	r.p.Problems = r.disruption(func([]string) diag.Problems { return r.noRoom(o.Names) })
+	r.p.Problems = r.disruption(func([]string) diag.Problems { return r.noRoom(r.Names) })
 	steps := r.steps()
-	if o.changesAllBalancers(in.Cluster, in.Observed) {
+	if r.changesAllBalancers(r.in.Cluster, r.in.Observed) {
 		// Render the load balancers of the remaining hosts that can be reached.
 		d := r.in.Desired.Inputs
-		d.Cluster, d.Unreachable = r.staying, func(name string) bool { return in.Unreachable[name] != nil }
+		d.Cluster, d.Unreachable = r.staying, func(name string) bool { return r.in.Unreachable[name] != nil }
 		lists, err := desired.Balancers(d)
 		if err != nil {
-			return r.p, err
+			return err
 		}
 		r.p.Add(lists...)
 	}
 	r.p.Add(desired.Peerings(r.in.Desired.Inputs)...)
 	r.add(steps)
-	return r.p, nil
+	return nil
 }
 
-// Plan returns the removal steps, and the wanted state of the other hosts.
-func (o Prune) Plan(in operation.Input) (*operation.Proposal, error) {
-	r := newRemoving(in, o.Options)
+// prune proposes the removal steps, and the wanted state of the other hosts.
+func (r *removing) prune() error {
 	if err := r.find(); err != nil {
-		return r.p, err
+		return err
 	}
-	r.p.Problems = r.disruption(func([]string) diag.Problems { return r.noRoom(o.Names) })
-	return r.p, r.withInventory(r.steps())
+	r.p.Problems = r.disruption(func([]string) diag.Problems { return r.noRoom(r.Names) })
+	return r.withInventory(r.steps())
 }
 
-// Plan returns the removal of the previous machines, and the wanted state of the new ones.
-func (o Replace) Plan(in operation.Input) (*operation.Proposal, error) {
-	r := newRemoving(in, o.Options)
+// replace proposes the removal of the previous machines, and the wanted state of the new ones.
+func (o Replace) replace(r *removing) error {
 	if err := r.findPreviousMachines(); err != nil {
-		return r.p, err
+		return err
 	}
 	r.p.Waves = r.waves()
 	r.p.Problems = r.disruption(func(alive []string) diag.Problems {
@@ -140,7 +104,7 @@ func (o Replace) Plan(in operation.Input) (*operation.Proposal, error) {
 		}
 		return r.noRoom(alive)
 	})
-	return r.p, r.withInventory(r.steps())
+	return r.withInventory(r.steps())
 }
 
 // Plan returns the wanted state of all hosts. The steps by which a master joins etcd include the removal
@@ -152,16 +116,18 @@ func (ReplaceMaster) Plan(in operation.Input) (*operation.Proposal, error) {
 
 // removing builds the proposal for a removal.
 type removing struct {
-	Options
+	planner
 	in      operation.Input
 	p       *operation.Proposal // the result; p.Leaving lists the nodes to remove
 	staying *inventory.Cluster  // the hosts whose API load balancers may change
 	gone    map[string]error    // connection errors of the hosts that are removed with --unreachable
 }
 
-func newRemoving(in operation.Input, o Options) *removing {
+func newRemoving(in operation.Input, p planner) *removing {
+	checks := []operation.Check{operation.Capacity{WithoutRoom: p.WithoutRoom}, operation.Preflight{}}
 	return &removing{
-		Options: o, in: in, p: &operation.Proposal{Unreachable: maps.Clone(in.Unreachable)}, staying: in.Desired.Cluster, gone: map[string]error{},
+		planner: p, in: in, p: &operation.Proposal{Unreachable: maps.Clone(in.Unreachable), Checks: checks},
+		staying: in.Desired.Cluster, gone: map[string]error{},
 	}
 }
 
@@ -181,7 +147,7 @@ func (r *removing) find() error {
 		return err
 	}
 	r.warnOfRemoval()
-	return r.in.Observed.API.LoadErr
+	return r.pods.Err
 }
 
 // steps returns the removal steps, and tells r.in.Desired which masters leave and which machines are replaced.
@@ -364,7 +330,7 @@ func (r *removing) goals() []removal.Leaving {
 // run of drover has deleted the Node.
 func (r *removing) resumeRemoval(m observed.Lookup, h inventory.Host) (removal.Node, error) {
 	n := removal.Node{Machine: cluster.Machine{Name: m.Name}, Ended: true}
-	runs := r.in.Observed.Runs
+	runs := m.Runs
 	_, begun := history.Unfinished(runs.All, m.Name)
 	switch {
 	case m.Err != nil:

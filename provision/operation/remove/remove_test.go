@@ -3,6 +3,7 @@ package remove
 import (
 	"errors"
 	"net/netip"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -26,7 +27,7 @@ func TestUnlistedNodeToRemove(t *testing.T) {
 		"it is off":                       {errors.New("no route to host"), ""},
 		"the inventory has another there": {errors.New("at 10.90.0.29 is n12 now"), ""},
 	} {
-		r := newRemoving(operation.Input{Unreachable: map[string]error{}}, Options{})
+		r := newRemoving(operation.Input{Unreachable: map[string]error{}}, planner{})
 		r.in.Cluster = &inventory.Cluster{Name: "c"}
 		r.in.Observed = &observed.State{
 			Machines:    map[string]observed.Lookup{"n9": {Machine: cluster.Machine{Name: "n9", Address: at, Node: kube.NodeState{Name: "n9"}}}},
@@ -40,6 +41,16 @@ func TestUnlistedNodeToRemove(t *testing.T) {
 			}
 		case err != nil || n.Reached || n.Address != at || r.p.Unreachable["n9"] != test.why:
 			t.Errorf("%s: %+v, %v, %v", name, n, err, r.p.Unreachable)
+		}
+	}
+}
+
+// --without-room reaches the capacity check, and turns no check off.
+func TestChecks(t *testing.T) {
+	for _, without := range []bool{false, true} {
+		got := newRemoving(operation.Input{}, planner{Options: Options{WithoutRoom: without}}).p.Checks
+		if want := []operation.Check{operation.Capacity{WithoutRoom: without}, operation.Preflight{}}; !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (r *removing) findPreviousMachines() error {
 	}
 	r.warnOfRemoval()
 	r.warnOfPrevious()
-	return r.in.Observed.API.LoadErr
+	return r.pods.Err
 }
 
 // previousMachine describes the removal of a previous machine. drover connects to that machine only if its address

@@ -15,7 +15,7 @@ func (r *removing) waves() [][]string {
 	all := waves(r.Names, r.fits)
 	// The room that is missing may be that of nodes whose replacement was interrupted. They run no pods, so they go
 	// first. Each later wave is checked when its turn comes.
-	load := r.in.Observed.API.Load
+	load := r.pods.Load
 	var idle, busy []string
 	for _, name := range r.Names {
 		if load.Held(name) || !load.KubeletAlive(name) {
@@ -33,7 +33,7 @@ func (r *removing) waves() [][]string {
 // fits reports whether the named nodes can be out of service at the same time: their pods fit elsewhere, and
 // another node still announces the Services. Nodes without a kubelet heartbeat run no pods and are ignored.
 func (r *removing) fits(names []string) bool {
-	alive := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !r.in.Observed.API.Load.KubeletAlive(name) })
+	alive := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !r.pods.Load.KubeletAlive(name) })
 	return len(alive) == 0 || len(r.noRoom(alive)) == 0
 }
 

@@ -19,15 +19,15 @@ import (
 // continue.
 func (r *resetting) workloads() diag.Problems {
 	var p diag.Problem
-	api, busy := r.in.Observed.API, r.busy()
+	busy := r.busy()
 	switch {
-	case len(api.Workloads) > 0:
-		names := make([]string, len(api.Workloads))
-		for i, w := range api.Workloads {
+	case len(r.running) > 0:
+		names := make([]string, len(r.running))
+		for i, w := range r.running {
 			names[i] = w.String()
 		}
 		p = diag.Problem{Summary: "workloads still run there: " + strings.Join(names, ", "), Fix: "move or delete them first; `drover node drain` moves those of a node"}
-	case api.WorkloadsErr != nil && len(busy) > 0:
+	case r.runningErr != nil && len(busy) > 0:
 		p = diag.Problem{
 			Summary: fmt.Sprintf("the API does not answer and the pods on %s cannot be identified, so workloads may run there", strings.Join(busy, ", ")),
 			Fix:     "repair the API first: `drover status` says how",
@@ -47,7 +47,7 @@ func (r *resetting) workloads() diag.Problems {
 func (r *resetting) busy() (names []string) {
 	for _, n := range slices.Concat(r.masters, r.nodes) {
 		containers := 0
-		for _, t := range r.in.Observed.Made[n.Name].Traces {
+		for _, t := range r.made[n.Name].Traces {
 			if t.Kind == "container" {
 				containers++
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
@@ -26,21 +27,23 @@ type Operation struct {
 	WithWorkloads bool     // reset the hosts even if workloads run on them
 }
 
-// Scope returns all hosts, because all are needed to identify the cluster. Only those in its Reset field are
-// changed.
-func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
-	s := observed.Scope{Hosts: observed.AllHosts(c), Reset: o.Hosts, WithBackups: o.WithBackups, AnyState: true, SkipUnreachable: true}
-	if len(s.Reset) == 0 {
-		s.Reset = inventory.Names(c.Hosts())
+// Select returns all hosts, because all are needed to identify the cluster. Only those that it wipes are changed.
+func (o Operation) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
+	s := observed.Selection{Hosts: observed.AllHosts(c), Wiped: o.Hosts, SkipUnreachable: true}
+	if len(s.Wiped) == 0 {
+		s.Wiped = inventory.Names(c.Hosts())
 	}
 	return s
 }
 
+// Assess takes the cluster in any state.
+func (Operation) Assess(r assess.Request) (assess.Result, error) { return assess.AsItIs(r) }
+
 // Plan returns the steps. Nodes are reset first, while the API is available, and then masters. If the
 // cluster remains, masters are reset one after the other, because etcd changes by one member at a time.
 // The BIG-IPs lose the cluster's virtual servers first, and its BGP neighbors last.
-func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
-	r := &resetting{Operation: o, in: in, p: &operation.Proposal{}, all: o.Scope(in.Cluster, nil).ResetsAll(in.Cluster)}
+func (o planner) Plan(in operation.Input) (*operation.Proposal, error) {
+	r := &resetting{planner: o, in: in, p: &operation.Proposal{Checks: operation.NoChecks()}, all: o.Select(in.Cluster, nil).WipesAll(in.Cluster)}
 	if err := r.find(); err != nil {
 		return r.p, err
 	}
@@ -72,7 +75,7 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 
 // resetting builds the proposal for a reset.
 type resetting struct {
-	Operation
+	planner
 	in             operation.Input
 	p              *operation.Proposal
 	all            bool // the whole cluster is reset
@@ -104,7 +107,7 @@ func (r *resetting) find() error {
 			}
 		}
 		// made is what drover has installed on the host.
-		made := r.in.Observed.Made[h.Name]
+		made := r.made[h.Name]
 		if made.Err != nil {
 			return made.Err
 		}
@@ -138,7 +141,7 @@ func noteOfCopy(h inventory.Host, c *observed.Copy) string {
 }
 
 // isBare reports whether nothing of drover's is on a host.
-func (r *resetting) isBare(name string) bool { return len(r.in.Observed.Made[name].Traces) == 0 }
+func (r *resetting) isBare(name string) bool { return len(r.made[name].Traces) == 0 }
 
 // warnOfUnlisted warns about nodes that the inventory does not list. They are not reset, although their
 // cluster is destroyed.
@@ -170,7 +173,7 @@ func (r *resetting) reset(n removal.Node, etcd string, needs []plan.ID) plan.ID 
 		needs = append(needs, add(steps.ControlPlaneStopped(n, needs...)))
 		needs = steps.LeaveEtcd(n, etcd, add, needs)
 	}
-	made := r.in.Observed.Made[n.Name]
+	made := r.made[n.Name]
 	host := steps.ResetHost(n, needs...)
 	host.Content = strings.Join(made.Kept, "\n")
 	r.p.Wanted.Known[host.ID] = stateOf(made.Traces) // already observed, so it need not be read again

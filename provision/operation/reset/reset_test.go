@@ -21,13 +21,25 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
+// world is the input of a plan, with what Observe has read.
+type world struct {
+	operation.Input
+	planner
+}
+
+func (w world) plan(o Operation) (*operation.Proposal, error) {
+	w.Operation = o
+	return w.Plan(w.Input)
+}
+
 // observation is a cluster of three masters, two nodes and a BIG-IP, as it was observed.
-func observation() operation.Input {
+func observation() world {
 	c := &inventory.Cluster{Name: "c", PodCIDR: netip.MustParsePrefix("10.100.0.0/16"), ServiceCIDR: netip.MustParsePrefix("10.101.0.0/16")}
 	state := &observed.State{
 		Result: identity.Result{Phase: identity.Existing, CAHolder: "m1"},
-		Made:   map[string]observed.Made{}, Probes: map[string]facts.Snapshot{},
+		Probes: map[string]facts.Snapshot{},
 	}
+	found := map[string]made{}
 	for i, name := range []string{"m1", "m2", "m3", "n1", "n2"} {
 		h := inventory.Host{Name: name, Role: inventory.RoleNode}
 		if i < 3 {
@@ -39,13 +51,13 @@ func observation() operation.Input {
 		} else {
 			c.KubeNodes = append(c.KubeNodes, h)
 		}
-		state.Made[name] = observed.Made{Traces: []reset.Trace{{Kind: "unit", Name: "u"}, {Kind: "lock", Name: "l"}}}
+		found[name] = made{Traces: []reset.Trace{{Kind: "unit", Name: "u"}, {Kind: "lock", Name: "l"}}}
 		state.Probes[name] = facts.Snapshot{MachineID: "of-" + name}
 		state.API.Nodes = append(state.API.Nodes, kube.NodeState{Name: name, Machine: "of-" + name})
 	}
 	c.BigIPs = []inventory.BigIP{{Name: "f5-a", Manage: inventory.ManageSSH, ASNumber: 64512}, {Name: "f5-b", Manage: inventory.ManageManual}}
 	state.Probes["f5-a"] = facts.Snapshot{Texts: map[string]string{facts.RunningConfig: "router bgp 64512\n neighbor c peer-group\n!\n"}}
-	return operation.Input{Cluster: c, Observed: state, Unreachable: map[string]error{}}
+	return world{operation.Input{Cluster: c, Observed: state, Unreachable: map[string]error{}}, planner{made: found}}
 }
 
 // changes are a proposal's steps in order, each with what it directly needs.
@@ -82,43 +94,43 @@ func TestOrder(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		hosts  []string
-		change func(*operation.Input)
+		change func(*world)
 		want   []string
 	}{
 		"all: nodes, masters, BIG-IPs": {nil, nil, []string{
 			"n1/reset:drover", "n2/reset:drover", "m1/reset:drover < " + nodes, "m2/reset:drover < " + nodes, "m3/reset:drover < " + nodes,
 			"f5-a/bgp:neighbors < " + nodes + " m1/reset:drover m2/reset:drover m3/reset:drover",
 		}},
-		"all, and nothing answers": {nil, func(in *operation.Input) {
+		"all, and nothing answers": {nil, func(in *world) {
 			in.Observed.Result, in.Observed.Err = identity.Result{}, errors.New("no master was reached")
-			in.Observed.API = observed.API{WorkloadsErr: errors.New("no API")}
+			in.Observed.API, in.runningErr = observed.API{}, errors.New("no API")
 			for _, name := range []string{"m1", "m2", "m3", "n2", "f5-a"} {
 				in.Unreachable[name] = errors.New("off")
 			}
 		}, []string{"n1/reset:drover"}},
-		"all, and only the BIG-IP answers": {nil, func(in *operation.Input) { // the cluster may serve
+		"all, and only the BIG-IP answers": {nil, func(in *world) { // the cluster may serve
 			for _, name := range []string{"m1", "m2", "m3", "n1", "n2"} {
 				in.Unreachable[name] = errors.New("off")
 			}
 		}, nil},
 		"a node":                 {[]string{"n1"}, nil, []string{"n1/reset:drover", "cluster/node:n1 < n1/reset:drover"}},
-		"a node without the API": {[]string{"n1"}, func(in *operation.Input) { in.Observed.API.Err = errors.New("no API") }, []string{"n1/reset:drover"}},
-		"a node that an earlier run has wiped": {[]string{"n1"}, func(in *operation.Input) { in.Observed.Made["n1"] = observed.Made{} },
+		"a node without the API": {[]string{"n1"}, func(in *world) { in.Observed.API.Err = errors.New("no API") }, []string{"n1/reset:drover"}},
+		"a node that an earlier run has wiped": {[]string{"n1"}, func(in *world) { in.made["n1"] = made{} },
 			[]string{"n1/reset:drover", "cluster/node:n1 < n1/reset:drover"}},
-		"an empty machine in a node's place": {[]string{"n1"}, func(in *operation.Input) {
-			in.Observed.Made["n1"], in.Observed.Probes["n1"] = observed.Made{}, facts.Snapshot{MachineID: "another"}
+		"an empty machine in a node's place": {[]string{"n1"}, func(in *world) {
+			in.made["n1"], in.Observed.Probes["n1"] = made{}, facts.Snapshot{MachineID: "another"}
 		}, []string{"n1/reset:drover"}},
 		"a master after a node": {[]string{"m2", "n1"}, nil, slices.Concat(
 			[]string{"n1/reset:drover", "cluster/node:n1 < n1/reset:drover"}, one("m2", "2", "cluster/node:n1"))},
-		"one master after the other": {[]string{"m2", "m3"}, func(in *operation.Input) {
+		"one master after the other": {[]string{"m2", "m3"}, func(in *world) {
 			for id := uint64(4); id < 6; id++ {
 				m := etcd.MemberStatus{Member: etcd.Member{ID: id}, LeaderID: 1}
 				in.Observed.Etcd.Status.Members = append(in.Observed.Etcd.Status.Members, m)
 			}
 		}, slices.Concat(one("m2", "2", ""), one("m3", "3", "cluster/node:m2"))},
-		"a master that is no member": {[]string{"m2"}, func(in *operation.Input) { in.Observed.Etcd.Members = nil },
+		"a master that is no member": {[]string{"m2"}, func(in *world) { in.Observed.Etcd.Members = nil },
 			[]string{"m2/reset:drover", "cluster/node:m2 < m2/reset:drover"}},
-		"another cluster's BIG-IP": {nil, func(in *operation.Input) {
+		"another cluster's BIG-IP": {nil, func(in *world) {
 			in.Observed.Probes["f5-a"].Texts[facts.RunningConfig] = "router bgp 64512\n neighbor c peer-group\n neighbor 192.0.2.9 peer-group c\n!\n"
 			in.Cluster.KubeNodes, in.Cluster.KubeMasters = nil, in.Cluster.KubeMasters[:1]
 		}, []string{"m1/reset:drover"}},
@@ -128,7 +140,7 @@ func TestOrder(t *testing.T) {
 			if test.change != nil {
 				test.change(&in)
 			}
-			p, err := Operation{Hosts: test.hosts}.Plan(in)
+			p, err := in.plan(Operation{Hosts: test.hosts})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -145,12 +157,12 @@ func TestOrder(t *testing.T) {
 // What is shown before the operator is asked: what there is by kind, and what stays.
 func TestTraces(t *testing.T) {
 	in := observation()
-	made := in.Observed.Made["m1"]
-	made.Kept = []string{"/var/a", "/var/b"}
-	in.Observed.Made["m1"], in.Observed.Made["m2"] = made, observed.Made{Traces: []reset.Trace{{Kind: "lock", Name: "l"}}}
-	in.Observed.Made["n1"] = observed.Made{}
+	m1 := in.made["m1"]
+	m1.Kept = []string{"/var/a", "/var/b"}
+	in.made["m1"], in.made["m2"] = m1, made{Traces: []reset.Trace{{Kind: "lock", Name: "l"}}}
+	in.made["n1"] = made{}
 	in.Unreachable["n2"], in.Unreachable["m3"] = errors.New("off"), errors.New("off")
-	p, err := Operation{}.Plan(in)
+	p, err := in.plan(Operation{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -168,10 +180,10 @@ func TestTraces(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	lost, some := errors.New("the cluster's keys cannot be read"), []string{"m1"}
-	unknown := func(in *operation.Input) { in.Observed.KeysErr = lost }
+	unknown := func(in *world) { in.Observed.KeysErr = lost }
 	for name, test := range map[string]struct {
 		hosts   []string
-		change  func(*operation.Input)
+		change  func(*world)
 		refused string
 	}{
 		"a master": {some, nil, ""},
@@ -182,14 +194,14 @@ func TestRefusals(t *testing.T) {
 		"and a node":                   {[]string{"m1", "n1"}, unknown, lost.Error()},
 		"a node alone":                 {[]string{"n1"}, unknown, ""},
 		"all of them":                  {nil, unknown, ""},
-		"a master on which nothing is": {some, func(in *operation.Input) { unknown(in); in.Observed.Made["m1"] = observed.Made{} }, ""},
-		"before a cluster": {some, func(in *operation.Input) {
+		"a master on which nothing is": {some, func(in *world) { unknown(in); in.made["m1"] = made{} }, ""},
+		"before a cluster": {some, func(in *world) {
 			in.Observed.Result, in.Observed.Etcd = identity.Result{}, observed.Etcd{Disputed: lost}
 		}, ""},
-		"etcd does not answer": {some, func(in *operation.Input) { in.Observed.Etcd = observed.Etcd{Disputed: lost} },
+		"etcd does not answer": {some, func(in *world) { in.Observed.Etcd = observed.Etcd{Disputed: lost} },
 			"not reset: whether etcd would keep its quorum without m1 is not known: " + lost.Error()},
-		"what is there could not be looked": {nil, func(in *operation.Input) { in.Observed.Made["n1"] = observed.Made{Err: lost} }, lost.Error()},
-		"a host of another cluster": {nil, func(in *operation.Input) {
+		"what is there could not be looked": {nil, func(in *world) { in.made["n1"] = made{Err: lost} }, lost.Error()},
+		"a host of another cluster": {nil, func(in *world) {
 			in.Observed.Probes["n1"] = facts.Snapshot{Texts: map[string]string{membership.Path: membership.Note{Cluster: "other"}.Text()}}
 		}, `n1 belongs to the cluster "other", not to "c"`},
 	} {
@@ -197,7 +209,7 @@ func TestRefusals(t *testing.T) {
 		if test.change != nil {
 			test.change(&in)
 		}
-		_, err := Operation{Hosts: test.hosts}.Plan(in)
+		_, err := in.plan(Operation{Hosts: test.hosts})
 		if (err != nil) != (test.refused != "") || err != nil && !strings.Contains(err.Error(), test.refused) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -208,23 +220,23 @@ func TestRefusals(t *testing.T) {
 func TestWorkloads(t *testing.T) {
 	web := []kube.Workload{{Kind: "Deployment", Namespace: "shop", Name: "web", Pods: 2}}
 	silent := errors.New("no API server answers")
-	runs := func(in *operation.Input) {
-		in.Observed.Made["n1"] = observed.Made{Traces: []reset.Trace{{Kind: "container", Name: "1"}, {Kind: "container", Name: "2"}}}
+	runs := func(in *world) {
+		in.made["n1"] = made{Traces: []reset.Trace{{Kind: "container", Name: "1"}, {Kind: "container", Name: "2"}}}
 	}
 	for name, test := range map[string]struct {
-		change func(*operation.Input)
+		change func(*world)
 		told   string
 	}{
 		"none": {runs, ""},
-		"some": {func(in *operation.Input) { in.Observed.API.Workloads = web }, "workloads still run there: Deployment shop/web (2 pods)"},
-		"not known": {func(in *operation.Input) { runs(in); in.Observed.API.WorkloadsErr = silent },
+		"some": {func(in *world) { in.running = web }, "workloads still run there: Deployment shop/web (2 pods)"},
+		"not known": {func(in *world) { runs(in); in.runningErr = silent },
 			"the API does not answer and the pods on n1 (2 pods) cannot be identified"},
-		"without any container": {func(in *operation.Input) { in.Observed.API.WorkloadsErr = silent }, ""},
+		"without any container": {func(in *world) { in.runningErr = silent }, ""},
 	} {
 		in := observation()
 		test.change(&in)
 		for _, lose := range []bool{false, true} {
-			p, err := Operation{WithWorkloads: lose}.Plan(in)
+			p, err := in.plan(Operation{WithWorkloads: lose})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -244,7 +256,7 @@ func TestUnlistedNodes(t *testing.T) {
 	in := observation()
 	in.Observed.API.Nodes = append(in.Observed.API.Nodes, kube.NodeState{Name: "n9"})
 	for _, hosts := range [][]string{nil, {"n1"}} {
-		p, err := Operation{Hosts: hosts}.Plan(in)
+		p, err := in.plan(Operation{Hosts: hosts})
 		told := slices.ContainsFunc(p.Warnings, func(w string) bool {
 			return strings.HasPrefix(w, "n9 is a node of the cluster, but not in the inventory")
 		})
@@ -258,13 +270,13 @@ func TestUnlistedNodes(t *testing.T) {
 func TestRunningCopyIsOnlyWiped(t *testing.T) {
 	in := observation()
 	in.Unreachable["m2"] = &observed.LeftOutError{Host: "m2", Copy: &observed.Copy{Of: "m2", Sure: true}}
-	in.Observed.Unreachable, in.Observed.API.WorkloadsErr = in.Unreachable, errors.New("not asked")
-	in.Observed.Made["m2"] = observed.Made{Traces: []reset.Trace{{Kind: "container", Name: "1"}}}
-	p, err := Operation{Hosts: []string{"m2"}}.Plan(in)
+	in.Observed.Unreachable, in.runningErr = in.Unreachable, errors.New("not asked")
+	in.made["m2"] = made{Traces: []reset.Trace{{Kind: "container", Name: "1"}}}
+	p, err := in.plan(Operation{Hosts: []string{"m2"}})
 	if got := changes(t, p); err != nil || len(p.Problems) > 0 || !slices.Equal(got, []string{"m2/reset:drover"}) {
 		t.Errorf("%v, %v, %v", got, p.Problems, err)
 	}
-	if _, err := (Operation{}).Plan(in); err == nil {
+	if _, err := in.plan(Operation{}); err == nil {
 		t.Error("the cluster is reset without the original")
 	}
 }

@@ -1,6 +1,7 @@
 package rotate
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,10 +10,13 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/access"
+	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/trust"
 	"github.com/droverctl/drover/provision/listing"
@@ -43,11 +47,47 @@ type Operation struct {
 	Timeout time.Duration
 }
 
-// Scope returns all hosts.
-func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
+// Select returns all hosts.
+func (o Operation) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
 	s := observed.Whole(c)
-	s.Rotates, s.Workloads, s.SkipUnreachable = o.Kind, o.Kind != trust.Encryption, true
+	s.SkipUnreachable = true
 	return s
+}
+
+// planner holds what a rotation has read.
+type planner struct {
+	Operation
+	pods observed.Pods // not read for the encryption key, which no pod has
+	// kubeconfigs are those that `drover kubeconfig` has issued. They are read only for the CAs.
+	kubeconfigs    []access.Grant
+	kubeconfigsErr error
+}
+
+// Observe refuses if a master is left out, or if etcd's members differ. It lists the pods and kubeconfigs that depend
+// on the keys.
+func (o Operation) Observe(ctx context.Context, r *observed.Reader, s *observed.State) (operation.Planner, error) {
+	if err := s.RequireMasters(); err != nil {
+		return nil, err
+	}
+	if err := assess.MayReplaceKeys(r.Inventory(), s, r.Etcd(ctx).Agreement); err != nil {
+		return nil, err
+	}
+	p := planner{Operation: o}
+	if o.Kind != trust.Encryption {
+		p.pods = r.Pods(ctx)
+	}
+	if o.Kind == trust.CA {
+		p.kubeconfigs, p.kubeconfigsErr = kubeconfigs(ctx, r)
+	}
+	return p, nil
+}
+
+func kubeconfigs(ctx context.Context, r *observed.Reader) ([]access.Grant, error) {
+	api, err := r.API(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return access.List(ctx, api)
 }
 
 // Advances reports whether a plan records another stage, and whether that one ends the rotation.
@@ -62,12 +102,17 @@ func Advances(p plan.Plan) (advances, ends bool) {
 
 // Plan returns the wanted state of the recorded stage, what has to be done before the next, and last the steps that
 // record the next. It has none of those while the rotation waits.
-func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
-	if err := checkMasters(in); err != nil {
+func (o planner) Plan(in operation.Input) (*operation.Proposal, error) {
+	if err := o.checkMasters(in); err != nil {
 		return nil, err
 	}
-	s := stage{Operation: o, in: in, bundle: in.Observed.Access.Bundle, p: &operation.Proposal{Unreachable: map[string]error{}}}
-	if s.at = s.bundle.Rotations().Of(o.Kind); o.Continues && !s.at.UnderWay() {
+	s := stage{planner: o, in: in, bundle: in.Observed.Access.Bundle, p: &operation.Proposal{Unreachable: map[string]error{}}}
+	s.at = s.bundle.Rotations().Of(o.Kind)
+	s.p.Heeds = []string{assess.RotationWarning(o.Kind, s.at)}
+	if o.Kind == trust.CA {
+		s.p.Checks = []operation.Check{operation.Capacity{}, operation.Preflight{Mends: []string{pki.CodeCAEnds}}}
+	}
+	if o.Continues && !s.at.UnderWay() {
 		return s.p, nil
 	}
 	var err error
@@ -96,7 +141,7 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 }
 
 // checkMasters refuses unless all masters can be changed, and the cluster can be asked.
-func checkMasters(in operation.Input) error {
+func (o planner) checkMasters(in operation.Input) error {
 	if in.Observed.Phase != identity.Existing {
 		return errors.New("there is no cluster yet: `drover apply` makes it")
 	}
@@ -110,7 +155,7 @@ func checkMasters(in operation.Input) error {
 			return fmt.Errorf("no key is rotated while the inventory lacks the master %s: add it again, or run `drover node remove %[1]s`", m.Name)
 		}
 	}
-	if err := errors.Join(in.Observed.API.Err, in.Observed.API.NodesErr, in.Observed.API.Kubeconfigs.Err, in.Observed.Etcd.Err); err != nil {
+	if err := errors.Join(in.Observed.API.Err, in.Observed.API.NodesErr, o.kubeconfigsErr, in.Observed.Etcd.Err); err != nil {
 		return diag.WithFix(fmt.Errorf("no key is rotated while the cluster cannot be asked: %w", err),
 			"`drover apply` starts what has stopped, also during a rotation; then run this again")
 	}
@@ -119,7 +164,7 @@ func checkMasters(in operation.Input) error {
 
 // stage builds the proposal of one stage.
 type stage struct {
-	Operation
+	planner
 	in     operation.Input
 	bundle *trust.Bundle // has its keys once the plan is carried out
 	at     trust.Progress
@@ -187,14 +232,14 @@ func (s *stage) planPods(away []string) error {
 	if s.Kind == trust.Encryption || s.past(trust.Waiting) {
 		return nil
 	}
-	if err := s.in.Observed.API.LoadErr; err != nil {
+	if err := s.pods.Err; err != nil {
 		return fmt.Errorf("read the cluster's pods: %w", err)
 	}
 	r := &kube.Restart{Drain: kube.Drain{Force: s.Force, DeleteEmptyDir: s.DeleteEmptyDir}, SkipNodes: away, SpareJobs: s.waits()}
 	if s.at.Stage == trust.Waiting {
 		r.MadeBy = s.at.Since
 	}
-	due := r.Due(s.in.Observed.API.Load.Pods)
+	due := r.Due(s.pods.Load.Pods)
 	if len(due) == 0 {
 		return nil
 	}

@@ -50,7 +50,7 @@ func (s *stage) waits() bool {
 // oldKubeconfigs returns the valid kubeconfigs of the CA that is replaced. It is of use only before the stage Active.
 func (s *stage) oldKubeconfigs() []access.Grant {
 	old := s.bundle.Authority(pki.ClusterCA).Describe().KeyID
-	return slices.DeleteFunc(slices.Clone(s.in.Observed.API.Kubeconfigs.Grants), func(g access.Grant) bool {
+	return slices.DeleteFunc(slices.Clone(s.kubeconfigs), func(g access.Grant) bool {
 		return g.CA != "" && g.CA != old || !g.Ends.After(s.Time) || s.past(trust.Waiting)
 	})
 }

@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/access"
-	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/trust"
-	"github.com/droverctl/drover/provision/operation"
 )
 
 // The old key stays as long as something needs it, but the old CA never until its end.
@@ -34,8 +32,7 @@ func TestHowLongTheOldKeyStays(t *testing.T) {
 		"one that ends with its CA":  {trust.CA, ends.Add(-100 * day), access.Grant{CA: old, Ends: ends}, ends.Add(-14 * day)},
 		"the last two weeks of a CA": {trust.CA, ends.Add(-3 * day), access.Grant{}, ends.Add(-14 * day)},
 	} {
-		seen := &observed.State{API: observed.API{Kubeconfigs: observed.Kubeconfigs{Grants: []access.Grant{tt.kubeconfig}}}}
-		s := stage{Operation: Operation{Kind: tt.kind, Time: tt.since}, in: operation.Input{Observed: seen}, bundle: keys}
+		s := stage{planner: planner{Operation: Operation{Kind: tt.kind, Time: tt.since}, kubeconfigs: []access.Grant{tt.kubeconfig}}, bundle: keys}
 		if got := s.until(tt.since); !got.Equal(tt.want) || s.waits() != tt.want.After(tt.since) {
 			t.Errorf("%s: until %s, not %s; it waits: %t", name, got, tt.want, s.waits())
 		}

@@ -3,6 +3,7 @@ package upgrade
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,9 +15,11 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/balancing"
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/snapshot"
 	"github.com/droverctl/drover/provision/internal/versions"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
@@ -41,16 +44,34 @@ type Operation struct {
 
 func (o Operation) request() versions.Request { return versions.Request{Back: o.Back, Via: o.Via} }
 
-// Scope returns the hosts that the operation reads and may change: all of them.
-func (o Operation) Scope(c *inventory.Cluster, _ *observed.State) observed.Scope {
+// Select returns the hosts that the operation reads and may change: all of them. The probes list the snapshots of etcd.
+func (o Operation) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
 	s, request := observed.Whole(c), o.request()
-	s.Upgrade, s.Workloads = &request, !o.NoDrain && !o.OnlyTrial
+	s.Versions, s.ReadOnMasters = &request, snapshot.Scope()
 	return s
+}
+
+// planner holds what an upgrade has read.
+type planner struct {
+	Operation
+	pods     observed.Pods // these two are read only if nodes may be drained
+	services balancing.Found
+}
+
+// Observe refuses if a master is left out. It lists the pods and their Services, unless no node is drained.
+func (o Operation) Observe(ctx context.Context, r *observed.Reader, s *observed.State) (operation.Planner, error) {
+	if err := s.RequireMasters(); err != nil {
+		return nil, err
+	}
+	if o.NoDrain || o.OnlyTrial {
+		return planner{Operation: o}, nil
+	}
+	return planner{o, r.Pods(ctx), r.Services(ctx)}, nil
 }
 
 // upgrading builds the proposal of an upgrade.
 type upgrading struct {
-	Operation
+	planner
 	in    operation.Input
 	step  versions.Step
 	minor versions.Move   // of step; its Component is empty if only patch releases change
@@ -61,8 +82,8 @@ type upgrading struct {
 }
 
 // Plan returns the inventory's desired state, with dependencies that order it as a rolling upgrade.
-func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
-	u := &upgrading{Operation: o, in: in, last: versions.RecordOf(in.Cluster, in.Observed.Probes), p: &operation.Proposal{}, earlier: map[plan.ID][]plan.ID{}}
+func (o planner) Plan(in operation.Input) (*operation.Proposal, error) {
+	u := &upgrading{planner: o, in: in, last: versions.RecordOf(in.Cluster, in.Observed.Probes), p: &operation.Proposal{}, earlier: map[plan.ID][]plan.ID{}}
 	u.step, _ = versions.NextStep(in.Desired.Declared, in.Observed.Probes, o.request()) // its problems have stopped the command
 	u.minor, u.in.Desired.Held = u.step.Minor(), u.step.Held
 	if err := u.checkPreconditions(); err != nil {

@@ -65,7 +65,7 @@ func input(t *testing.T) operation.Input {
 // changes returns what an upgrade changes, each with all changes that come before it.
 func changes(t *testing.T, in operation.Input) (*operation.Proposal, map[plan.ID]map[plan.ID]bool) {
 	t.Helper()
-	p, err := Operation{}.Plan(in)
+	p, err := planner{}.Plan(in)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +162,7 @@ func TestOrderOfHosts(t *testing.T) {
 func TestWavesCountNodesThatAreDown(t *testing.T) {
 	in := input(t)
 	in.Observed.API.Nodes[0].Trouble = "is not Ready: sick"
-	p, err := Operation{MaxUnavailable: intstr.FromInt(3)}.Plan(in)
+	p, err := planner{Operation: Operation{MaxUnavailable: intstr.FromInt(3)}}.Plan(in)
 	if err != nil || !strings.Contains(strings.Join(p.Notes, "\n"), "of at most 2;") {
 		t.Errorf("%q, %v", p.Notes, err)
 	}
@@ -205,7 +205,7 @@ func TestRefused(t *testing.T) {
 	} {
 		in := input(t)
 		test.change(in)
-		if _, err := (Operation{}).Plan(in); err == nil && test.want != "" || err != nil && (test.want == "" || !strings.Contains(err.Error(), test.want)) {
+		if _, err := (planner{}).Plan(in); err == nil && test.want != "" || err != nil && (test.want == "" || !strings.Contains(err.Error(), test.want)) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

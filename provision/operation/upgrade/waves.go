@@ -155,17 +155,16 @@ func (u *upgrading) drains(parts parts, host string) bool {
 
 // checkDrains adds what is known to stop the drains of the waves, with the pods where they are now.
 func (u *upgrading) checkDrains(waves [][]string) error {
-	api := u.in.Observed.API
 	if len(waves) == 0 {
 		return nil
 	}
-	if api.LoadErr != nil && interrupted(u.in) {
+	if u.pods.Err != nil && interrupted(u.in) {
 		return nil // the upgrade itself has stopped the API. Each drain checks its pods again.
 	}
-	if api.LoadErr != nil {
-		return fmt.Errorf("it is not known whether the nodes can be drained: %w", api.LoadErr)
+	if u.pods.Err != nil {
+		return fmt.Errorf("it is not known whether the nodes can be drained: %w", u.pods.Err)
 	}
-	load, all := api.Load.AfterUpgrade(), slices.Concat(waves...)
+	load, all := u.pods.Load.AfterUpgrade(), slices.Concat(waves...)
 	u.p.Problems = append(u.p.Problems, u.Drain.Check(load, all...)...)
 	for _, wave := range waves {
 		if pods := load.WithoutRoom(wave...); len(pods) > 0 && u.Drain.Settle {
@@ -178,7 +177,7 @@ func (u *upgrading) checkDrains(waves [][]string) error {
 	}
 	// Where the pods are now says little: one wave may move them all to the nodes of the next.
 	var services []string
-	for _, service := range api.Balancing.Losing(load.WithoutBudget(all...)) {
+	for _, service := range u.services.Losing(load.WithoutBudget(all...)) {
 		services = append(services, service.String())
 	}
 	if len(services) > 0 {

@@ -1,0 +1,111 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/identity"
+	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/reach"
+	"github.com/droverctl/drover/provision/internal/restore"
+	"github.com/droverctl/drover/provision/operation"
+)
+
+// planner holds what a recovery has read.
+type planner struct {
+	Operation
+	etcd   observed.Etcd
+	listed *inventory.Cluster // the inventory with the masters that are left out
+	// gone are the masters that the inventory, etcd or a load balancer has at an address at which no master was reached.
+	gone []gone
+	// pods are the pods on each host that has joined, and podErrs the errors of the others. They are read for a restore.
+	pods    map[string][]restore.Pod
+	podErrs map[string]error
+}
+
+// gone is a master that was not reached, with any sign that it still runs.
+type gone struct {
+	manifests.Backend
+	Sign reach.Sign
+}
+
+// Observe asks etcd, and listens for the masters that were not reached. For a restore it lists the pods on the hosts.
+func (o Operation) Observe(ctx context.Context, r *observed.Reader, s *observed.State) (operation.Planner, error) {
+	p := planner{Operation: o, etcd: r.Etcd(ctx), listed: r.Inventory(), gone: findGone(r.Inventory(), s)}
+	var all sync.WaitGroup
+	for i := range p.gone {
+		all.Go(func() { p.gone[i].Sign = signOf(ctx, r, s, p.gone[i].Backend) })
+	}
+	if o.From != nil {
+		joined := slices.DeleteFunc(inventory.Names(s.Etcd.Recovery.Without(p.listed).Hosts()), func(name string) bool {
+			return !identity.HasNote(s.Probes[name])
+		})
+		p.pods, p.podErrs = observed.Each(r, joined, func(h fleet.Reader) ([]restore.Pod, error) { return restore.Pods(ctx, h) })
+	}
+	all.Wait()
+	return p, nil
+}
+
+// findGone returns the masters at whose addresses no host of the inventory was reached.
+func findGone(listed *inventory.Cluster, s *observed.State) (all []gone) {
+	add := func(name string, at netip.Addr) {
+		h, _ := listed.HostAt(at)
+		_, reached := s.Probes[h.Name]
+		if m := (gone{Backend: manifests.Backend{Name: name, Address: at}}); at.IsValid() && !reached && !slices.Contains(all, m) {
+			all = append(all, m)
+		}
+	}
+	for _, m := range listed.KubeMasters {
+		add(m.Name, m.Address)
+	}
+	for _, m := range s.Members {
+		if m.Etcd != nil && !m.Etcd.Learner {
+			add(m.Name, m.Etcd.Address())
+		}
+	}
+	for _, h := range s.Etcd.Recovery.Without(listed).Hosts() {
+		for _, b := range manifests.Backends(s.Probes[h.Name].Texts[manifests.HAProxyConfigPath]) {
+			add(b.Name, b.Address)
+		}
+	}
+	return all
+}
+
+// witnesses is how many nodes try the ports of a lost master. They may reach what the survivor is cut off from.
+const witnesses = 3
+
+// signOf tries a master's ports from the masters that were reached and from some nodes. A node need not allow that.
+func signOf(ctx context.Context, r *observed.Reader, s *observed.State, m manifests.Backend) (sign reach.Sign) {
+	port := r.Inventory().SSH.Port
+	if h, listed := r.Inventory().HostAt(m.Address); listed {
+		port = h.SSH.Port
+		if errors.As(s.Unreachable[h.Name], new(*host.AuthError)) {
+			sign = reach.Sign{Text: fmt.Sprintf("%s answers drover's SSH login", m.Address), Sure: true}
+		}
+	}
+	c := s.Etcd.Recovery.Without(r.Inventory()).Without(func(h inventory.Host) bool { return s.Unreachable[h.Name] != nil })
+	from := slices.Concat(c.KubeMasters, c.KubeNodes[:min(len(c.KubeNodes), witnesses)])
+	type try struct { // a sign counts even if other ports could not be tried
+		sign reach.Sign
+		err  error
+	}
+	tries, _ := observed.Each(r, inventory.Names(from), func(h fleet.Reader) (t try, _ error) {
+		t.sign, t.err = reach.SignOfLife(ctx, h.Name(), h, m.Address, reach.MasterPorts(port))
+		return t, nil
+	})
+	for _, h := range from {
+		t := tries[h.Name]
+		if sign = sign.Or(t.sign); t.err != nil && h.Role == inventory.RoleMaster {
+			sign = sign.Or(reach.Sign{Text: "its ports could not be tried: " + t.err.Error()})
+		}
+	}
+	return sign
+}
