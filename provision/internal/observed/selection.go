@@ -78,21 +78,25 @@ func Whole(c *inventory.Cluster) Selection {
 	return s
 }
 
-// Some returns the selection of a command that reconciles the named hosts. It also probes the masters, which
-// provide access to the cluster, and the BIG-IPs, which get new BGP neighbors.
+// Some returns the selection of a command that reconciles the named hosts. It probes those that Visit does.
 func Some(c *inventory.Cluster, names ...string) Selection {
-	s := Selection{Targets: map[string]bool{}}
-	for _, h := range AllHosts(c) {
-		_, bigIP := c.BigIP(h.Name)
-		named := slices.Contains(names, h.Name)
-		if named {
+	s := Visit(c, names...)
+	s.Targets = map[string]bool{}
+	for _, h := range s.Hosts {
+		if slices.Contains(names, h.Name) {
 			s.Targets[h.Name] = true
-		}
-		if named || bigIP || h.Role == inventory.RoleMaster {
-			s.Hosts = append(s.Hosts, h)
 		}
 	}
 	return s
+}
+
+// Visit returns the selection of a command that has only steps of its own for the named hosts. It also probes the
+// masters, which provide access to the cluster, and the BIG-IPs, whose BGP neighbors the hosts are.
+func Visit(c *inventory.Cluster, names ...string) Selection {
+	return Selection{Hosts: slices.DeleteFunc(AllHosts(c), func(h inventory.Host) bool {
+		_, bigIP := c.BigIP(h.Name)
+		return !slices.Contains(names, h.Name) && !bigIP && h.Role != inventory.RoleMaster
+	})}
 }
 
 // AllHosts returns the hosts of an inventory, and those of its BIG-IPs that drover manages over SSH.

@@ -16,8 +16,7 @@ import (
 // Select returns the machines, the masters and the BIG-IPs; or all hosts, if their load balancers have to
 // drop a master.
 func (o Operation) Select(c *inventory.Cluster, known *observed.State) observed.Selection {
-	s := observed.Some(c, o.Names...)
-	s.Targets = nil // no host is reconciled with the inventory
+	s := observed.Visit(c, o.Names...)
 	if o.changesAllBalancers(c, known) {
 		s.Hosts = observed.AllHosts(c)
 	}
