@@ -20,7 +20,7 @@ type Result struct {
 	Cluster *inventory.Cluster
 	Scope   observed.Selection // the hosts that the command affects, and how
 	State   *observed.State    // what was read from the hosts, the API and etcd
-	// Unreachable has the error of each host in scope that could not be probed, or is left out (observed.LeftOutError).
+	// Unreachable has the error of each selected host that could not be probed, or is left out (observed.LeftOutError).
 	Unreachable map[string]error
 
 	Kept          desired.Kept      // hosts and BGP passwords that stay although the inventory omits them

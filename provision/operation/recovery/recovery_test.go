@@ -171,3 +171,16 @@ func TestBackupFromBeforeARotation(t *testing.T) {
 		before = item.ID
 	}
 }
+
+// Only an empty machine gets a preflight, as the only master, and only until the restore has begun.
+func TestChecks(t *testing.T) {
+	read, in := world(from("prod", "3.6.0"), "eee")
+	checks := read.checks(in)
+	if len(checks) != 1 || !slices.Equal(inventory.Names(checks[0].(operation.Preflight).Of.Hosts()), []string{"m1", "n1"}) {
+		t.Errorf("%+v", checks)
+	}
+	in.Observed.Etcd.Recovery.Latest.Unfinished = true
+	if checks := read.checks(in); checks == nil || len(checks) > 0 {
+		t.Errorf("once it has begun: %+v", checks)
+	}
+}
