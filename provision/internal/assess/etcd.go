@@ -49,7 +49,7 @@ func (r Result) sideFix(a etcd.Agreement) string {
 			commands = append(commands, r.recovery("--survivor "+survivor))
 		}
 	}
-	return "restart no master, and " + r.afterAllAreBack("choose whose data stay (see `drover help etcd`): " + strings.Join(commands, " or "))
+	return "restart no master, and " + r.afterAllAreBack("choose whose data stay (see `drover help etcd`): "+strings.Join(commands, " or "))
 }
 
 // awayMasters returns the masters that are unreachable. A full one is left out, and not lost.
