@@ -66,8 +66,9 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	if peers != nil {
 		defer peers.End(ctx)
 	}
+	secrets := func(ctx context.Context, name string) (host.Reader, error) { return c.fleet.SecretsReader(ctx, name) }
 	e := engine.Engine{
-		Resources: byID, Env: resource.Env{Hosts: writers, Cluster: api, Releases: releases, Peers: peers, NoWrites: etcdAlarm(api)},
+		Resources: byID, Env: resource.Env{Hosts: writers, Cluster: api, Secrets: secrets, Releases: releases, Peers: peers, NoWrites: etcdAlarm(api)},
 		Sink: sink, Now: c.options.Now, PerHost: c.options.PerHost, Grace: c.options.Grace, Look: source.Probe, ProbeScript: source.Script,
 		Optional: desired.OfController,
 	}

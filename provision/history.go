@@ -91,14 +91,3 @@ func doneIDs(r report.Report) (ids []string) {
 	}
 	return ids
 }
-
-// outcomeOf returns the outcome of a run that ended with err.
-func outcomeOf(ctx context.Context, err error) history.Outcome {
-	switch {
-	case err == nil:
-		return history.Done
-	case ctx.Err() != nil:
-		return history.Stopped
-	}
-	return history.Failed
-}

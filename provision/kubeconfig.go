@@ -157,18 +157,10 @@ func findCAHolder(ctx context.Context, c *inventory.Cluster, seen map[string]fac
 	if len(seen) == 0 {
 		return "", fleet.WithUnreachable(unreachable, fmt.Errorf("a master has to sign the certificate, and none could be reached; tried: %s", strings.Join(tried, ", ")))
 	}
-	found, err := identity.Of(c, seen)
-	var unasked *UnreachedMastersError
-	switch {
-	case errors.As(err, &unasked):
-		return "", fleet.WithUnreachable(unreachable, fmt.Errorf("the masters that answered are in no cluster yet, and %s could not be reached",
-			strings.Join(unasked.Masters, ", ")))
-	case err != nil:
+	if holder, err = identity.CAHolder(c, seen); err != nil {
 		return "", fleet.WithUnreachable(unreachable, err)
-	case found.Phase != identity.Existing:
-		return "", fmt.Errorf("there is no cluster %q yet: `drover apply` makes it", c.Name)
 	}
-	return found.CAHolder, nil
+	return holder, nil
 }
 
 // readyMaster returns the first master whose API server is ready, or else warns and returns the first reachable one.

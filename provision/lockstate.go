@@ -3,11 +3,9 @@ package provision
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 
-	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/lock"
 	"github.com/droverctl/drover/provision/internal/observed"
 )
@@ -36,7 +34,7 @@ func (c *Client) ReadLock(ctx context.Context) LockState {
 // recovery reads which masters a recovery of etcd has lost, if some are unreachable: those do not count for the lock.
 func (c *Client) recovery(ctx context.Context, unreachable map[string]error) (r observed.Recovery) {
 	if len(unreachable) > 0 {
-		r, _ = c.source(c.cluster).ReadRecovery(ctx) // a master that cannot be read may still store the lock
+		r = c.source(c.cluster).ReadRecovery(ctx) // a master that cannot be read may still store the lock
 	}
 	return r
 }
@@ -51,14 +49,6 @@ func (c *Client) showLock(ctx context.Context, unreachable map[string]error) loc
 func (c *Client) ConnectAll(ctx context.Context, s LockState) LockState {
 	s.unconnected = c.fleet.ConnectAll(ctx, c.cluster.Hosts(), nil)
 	return s
-}
-
-// RequireMaster returns an error unless ReadLock has connected to a master.
-func (c *Client) RequireMaster(s LockState) error {
-	if len(c.fleet.Names()) == 0 {
-		return fleet.WithUnreachable(s.unconnected, errors.New("no master could be reached: `drover status` says what to do"))
-	}
-	return nil
 }
 
 // Claimed reports whether any run has a valid claim, even if on too few masters to hold the lock.

@@ -11,15 +11,15 @@ import (
 
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/listing"
+	"github.com/droverctl/drover/provision/operation/backup"
 )
 
 func backupCommand(a *app) *cobra.Command {
 	var format view.Format
 	var recipients, recipientFiles []string
 	var lock lockFlags
-	request := provision.BackupRequest{Drover: ownVersion()}
+	o := backup.Operation{Request: backup.Request{Drover: ownVersion()}}
 	c := &cobra.Command{
 		Use:   "backup",
 		Short: "Save etcd's data and the cluster's keys in one encrypted file",
@@ -35,7 +35,7 @@ quorum; it may be full. A decrypted backup gives full control of the cluster.`,
   drover backup --out prod1.tar.age --recipients-file ~/.ssh/id_ed25519.pub`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if request.To == "" {
+			if o.To == "" {
 				return usageError("--out is empty: give the name of a file or a directory")
 			}
 			// Before the run's log is begun: it has the flags, and this may be a private key.
@@ -50,26 +50,25 @@ quorum; it may be full. A decrypted backup gives full control of the cluster.`,
 			if err != nil {
 				return err
 			}
-			if request.Recipients, err = inventory.ParseRecipients(slices.Concat(recipients, inFiles, cluster.Etcd.BackupRecipients)); err != nil {
+			if o.Recipients, err = inventory.ParseRecipients(slices.Concat(recipients, inFiles, cluster.Etcd.BackupRecipients)); err != nil {
 				return usageError("the public keys of the flags and of the inventory: %v", err)
 			}
-			if len(request.Recipients) == 0 {
+			if len(o.Recipients) == 0 {
 				return usageError("a backup is encrypted, and no public key is named: write etcd { backup_recipients = […] } into the inventory, or give --recipient")
 			}
-			b, err := onMasters(c.Context(), a, cluster, lock, func(held *provision.Lock, state provision.LockState) (provision.Backup, error) {
-				return held.Backup(state, request)
-			})
-			if err != nil {
+			var b backup.File
+			o.Done = func(written backup.File) { b = written }
+			if err := a.operateQuietly(c.Context(), cluster, o, lock); err != nil {
 				return err
 			}
 			a.view.Unreachable("could not be asked", b.Unreachable)
 			return a.view.Backup(b, format)
 		},
 	}
-	c.Flags().StringVar(&request.To, "out", ".", "`path` of the file, or of a directory for CLUSTER-TIME.tar.age")
+	c.Flags().StringVar(&o.To, "out", ".", "`path` of the file, or of a directory for CLUSTER-TIME.tar.age")
 	c.Flags().StringArrayVar(&recipients, "recipient", nil, "also encrypt it for this public `key` of age or SSH (repeatable)")
 	c.Flags().StringArrayVar(&recipientFiles, "recipients-file", nil, "also encrypt it for the public keys in this `file`, one a line (repeatable)")
-	c.Flags().BoolVar(&request.BeforeUpgrade, "before-upgrade", false, "use the snapshot from before the last upgrade; etcd may be down")
+	c.Flags().BoolVar(&o.BeforeUpgrade, "before-upgrade", false, "use the snapshot from before the last upgrade; etcd may be down")
 	outputFlag(c, &format)
 	lock.add(c)
 	c.AddCommand(backupVerifyCommand(a), backupPackCommand())
@@ -119,7 +118,7 @@ this key, or has Secrets that its keys do not decrypt.`,
 			if len(identities) == 0 {
 				return usageError("a backup is encrypted: name the file of your private key with --identity")
 			}
-			b, err := provision.VerifyBackup(c.Context(), given[0], identities, a.identityPassphrase(c.Context()))
+			b, err := backup.Verify(c.Context(), given[0], identities, a.identityPassphrase(c.Context()))
 			if err != nil {
 				return err
 			}
@@ -128,7 +127,7 @@ this key, or has Secrets that its keys do not decrypt.`,
 			}
 			if lost := b.Contents.Unreadable; len(lost) > 0 {
 				return fmt.Errorf("no key in %s decrypts %s (%s), and API servers do not get ready on such data: see whether the cluster can read them, and take a new backup",
-					b.File, listing.Count(len(lost), "Secret"), listing.Short(lost, 5))
+					b.Path, listing.Count(len(lost), "Secret"), listing.Short(lost, 5))
 			}
 			return nil
 		},
@@ -159,7 +158,7 @@ func backupPackCommand() *cobra.Command {
 			if err != nil {
 				return usageError("--recipient: %v", err)
 			}
-			return provision.PackBackup(c.Context(), given[0], provision.BackupRequest{To: given[1], Recipients: to, Drover: ownVersion()})
+			return backup.Pack(c.Context(), given[0], backup.Request{To: given[1], Recipients: to, Drover: ownVersion()})
 		},
 	}
 	c.Flags().StringArrayVar(&recipients, "recipient", nil, "public `key` to encrypt it for (repeatable)")

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/operation/backup"
 )
 
 // This file implements `drover etcd snapshot`. The command holds the cluster-wide lock, so that no other drover
@@ -36,10 +36,9 @@ the cluster's keys too.`,
 			if err != nil {
 				return err
 			}
-			s, err := onMasters(c.Context(), a, cluster, lock, func(held *provision.Lock, state provision.LockState) (provision.Snapshot, error) {
-				return held.Snapshot(state, out)
-			})
-			if err != nil {
+			var s backup.Taken
+			o := backup.Snapshot{To: out, Done: func(taken backup.Taken) { s = taken }}
+			if err := a.operateQuietly(c.Context(), cluster, o, lock); err != nil {
 				return err
 			}
 			a.view.Unreachable("could not be asked", s.Unreachable)

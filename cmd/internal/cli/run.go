@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,6 +30,8 @@ type runFlags struct {
 	lock     lockFlags
 	// readOnly is set by plan, which stops before the approval.
 	readOnly bool
+	// stopsAtOnce means that running changes get no time to finish when the run is stopped.
+	stopsAtOnce bool
 	// saved is a plan file that approves its changes, so that no confirmation is needed. It may be nil.
 	saved *approval
 	// onlyShown means that the automatic approval (yes) covers only the first plan shown, not a revised one.
@@ -71,7 +74,7 @@ type runner struct {
 	approved bool            // the current plan needs no further confirmation
 	held     *provision.Lock // nil while the lock is not held
 
-	// These are unset for commands without a plan: etcd snapshot and lock break.
+	// These are unset for lock break, which has no plan.
 	operation operation.Operation
 	plan      *provision.Plan
 	shown     bool // the current plan was printed
@@ -82,6 +85,9 @@ type runner struct {
 func newRunner(a *app, cluster *inventory.Cluster, flags runFlags, progress *view.Progress) *runner {
 	options := a.runOptions(progress)
 	options.Verify, options.ReadOnly = flags.verify, flags.readOnly
+	if flags.stopsAtOnce {
+		options.Grace = time.Nanosecond // 0 selects the default
+	}
 	return &runner{runFlags: flags, app: a, cluster: cluster.Name, client: provision.NewClient(cluster, options), approved: flags.autoApproved()}
 }
 

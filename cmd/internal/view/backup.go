@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/listing"
+	"github.com/droverctl/drover/provision/operation/backup"
 )
 
 // Backup prints which cluster and time a backup is of and, if it was verified, what is in it.
-func (v View) Backup(b provision.Backup, format Format) error {
+func (v View) Backup(b backup.File, format Format) error {
 	if format == JSON {
 		return v.json(b)
 	}
@@ -22,7 +22,7 @@ func (v View) Backup(b provision.Backup, format Format) error {
 		fmt.Fprintf(&text, "%-9s %s\n", name, fmt.Sprintf(format, args...))
 	}
 	s := b.Snapshot
-	row("backup", "%s", b.File)
+	row("backup", "%s", b.Path)
 	row("cluster", "%s, UID %s", b.Cluster, b.UID)
 	row("taken", "%s on %s", b.Taken.Format(time.RFC3339), s.Host)
 	row("snapshot", "revision %d, %s, sha256 %s", s.Revision, listing.Bytes(s.Size), s.SHA256)

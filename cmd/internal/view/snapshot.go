@@ -3,12 +3,12 @@ package view
 import (
 	"fmt"
 
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/operation/backup"
 )
 
 // Snapshot prints the revision, size, digest and location of an etcd snapshot. The snapshot is kept on a master
 // (s.Host). s.Copy is the path of a local copy, if one was made.
-func (v View) Snapshot(s provision.Snapshot, format Format) error {
+func (v View) Snapshot(s backup.Taken, format Format) error {
 	if format == JSON {
 		return v.json(s)
 	}

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -49,6 +50,18 @@ type UnreachedMastersError struct{ Masters []string }
 func (e *UnreachedMastersError) Error() string {
 	return fmt.Sprintf("no cluster is known on the masters that were reached, and %s could not be reached. A new cluster needs all masters, because an unreachable one may belong to an existing cluster",
 		strings.Join(e.Masters, ", "))
+}
+
+// CAHolder returns a master among those seen that has all keys of the cluster. It fails unless the cluster exists.
+func CAHolder(c *inventory.Cluster, seen map[string]facts.Snapshot) (string, error) {
+	found, err := Of(c, seen)
+	if unasked, ok := errors.AsType[*UnreachedMastersError](err); ok {
+		return "", fmt.Errorf("the masters that answered are in no cluster yet, and %s could not be reached", strings.Join(unasked.Masters, ", "))
+	}
+	if err == nil && found.Phase != Existing {
+		return "", fmt.Errorf("there is no cluster %q yet: `drover apply` makes it", c.Name)
+	}
+	return found.CAHolder, err
 }
 
 // Of determines whether the cluster is new, partly bootstrapped or existing. seen holds the state of the

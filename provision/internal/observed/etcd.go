@@ -78,31 +78,3 @@ func (s *State) KeysDiffer() bool {
 	}
 	return len(seals) > 1
 }
-
-// CompareEtcd compares etcd's members for a command that collects nothing else. It uses no master in leftOut.
-func (s Source) CompareEtcd(ctx context.Context, leftOut map[string]error) etcd.Agreement {
-	masters := slices.DeleteFunc(slices.Clone(s.Cluster.KubeMasters), func(m inventory.Host) bool { return leftOut[m.Name] != nil })
-	var failed error
-	for _, m := range masters {
-		keys, _, err := s.LookKeys(ctx, m.Name)
-		if err != nil {
-			failed = err
-			continue
-		}
-		access := s.Access(keys, masters)
-		access.Open()
-		defer access.Close()
-		status, err := access.EtcdStatus(ctx)
-		if err != nil {
-			return etcd.Agreement{Err: err}
-		}
-		a := cluster.CompareEtcd(ctx, access, status)
-		for _, m := range masters { // a member that has found a difference itself does not start
-			if slices.Contains(a.Skipped, m.Name) && evidence.Etcd(ctx, s.Fleet.Reader(m.Name)) == evidence.EtcdDiffers {
-				a = a.Apart(m.Name)
-			}
-		}
-		return a
-	}
-	return etcd.Agreement{Err: failed}
-}

@@ -2,7 +2,6 @@ package observed
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
@@ -38,29 +37,21 @@ func RecoveryOf(c *inventory.Cluster, probes map[string]facts.Snapshot) Recovery
 	return r
 }
 
-// ReadRecovery is RecoveryOf for a command that probes nothing else: it reads the masters that are connected. unusable has
-// an error for each of them that could not be read, may be a copy, or has returned with the data of the former etcd.
-func (s Source) ReadRecovery(ctx context.Context) (_ Recovery, unusable map[string]error) {
+// ReadRecovery is RecoveryOf for a command that probes nothing else: it reads the masters that are connected. It ignores
+// those that cannot be read, or may be copies.
+func (s Source) ReadRecovery(ctx context.Context) Recovery {
 	names := slices.DeleteFunc(inventory.Names(s.Cluster.KubeMasters), func(name string) bool { return !s.Fleet.Connected(name) })
-	snaps, probes, unusable := make([]facts.Snapshot, len(names)), map[string]facts.Snapshot{}, map[string]error{}
+	snaps, probes := make([]facts.Snapshot, len(names)), map[string]facts.Snapshot{}
 	errs := s.Fleet.Each(names, func(i int, name string) (err error) {
 		snaps[i], err = s.Probe(ctx, name, identity.RecoveryScope())
 		return err
 	})
 	for i, name := range names {
-		if errs[i] != nil {
-			unusable[name] = errs[i]
-		} else if err := identity.Displaced(s.Cluster, snaps[i]); err != nil {
-			unusable[name] = err
-		} else {
+		if errs[i] == nil && identity.Displaced(s.Cluster, snaps[i]) == nil {
 			probes[name] = snaps[i]
 		}
 	}
-	r := RecoveryOf(s.Cluster, probes)
-	for _, name := range r.Returned {
-		unusable[name] = fmt.Errorf("%s: it was lost in a recovery, and has the former etcd's data: see `drover status`", name)
-	}
-	return r, unusable
+	return RecoveryOf(s.Cluster, probes)
 }
 
 // leaveOutLost takes lost masters out of the collector's inventory, so that the cluster is not looked for on them: those

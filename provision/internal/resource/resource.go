@@ -91,6 +91,8 @@ type Observation struct {
 type Env struct {
 	Hosts   map[string]host.Writer
 	Cluster *cluster.Client
+	// Secrets returns a reader of a host for commands that print secrets. It fails if sudo there would log them.
+	Secrets func(ctx context.Context, name string) (host.Reader, error)
 	// Releases sends release files to hosts that do not download them.
 	Releases *artifact.Store
 	// Peers lets hosts share downloads. nil disables sharing.
