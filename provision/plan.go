@@ -156,7 +156,7 @@ func (c *Client) propose(ctx context.Context, planner operation.Planner, found a
 		Cluster: found.Cluster, Observed: found.State, Unreachable: found.Unreachable,
 		Removal: removal.Inputs{Now: c.options.Now, Host: c.reader, Wiped: c.hostWasReset},
 	}
-	if in.Desired, err = render.renderer(ctx); err != nil {
+	if in.Desired, err = render.complete(ctx); err != nil {
 		return nil, err
 	}
 	proposal, err := planner.Plan(in)

@@ -51,9 +51,10 @@ func (c *Client) rendering(found assess.Result) *rendering {
 	return &rendering{Result: found, client: c, members: members}
 }
 
-// renderer returns a renderer for the hosts that may change and for the cluster-wide resources.
-func (w *rendering) renderer(ctx context.Context) (r desired.Renderer, err error) {
-	r.Inputs = w.inputs()
+// complete returns the inputs for the hosts that may change and for the cluster-wide resources, with the lock file and
+// Calico's manifest.
+func (w *rendering) complete(ctx context.Context) (r desired.Inputs, err error) {
+	r = w.inputs()
 	// The command covers only some hosts. The others are treated as unreachable, so they get no resources.
 	if w.Scope.Partial(w.Cluster) {
 		r.Only = func(name string) bool { return w.Scope.Targets[name] }
@@ -80,7 +81,7 @@ func (w *rendering) possible(ctx context.Context) (err error) {
 
 // all returns all that the inventory asks for.
 func (w *rendering) all(ctx context.Context) (resource.Set, error) {
-	r, err := w.renderer(ctx)
+	r, err := w.complete(ctx)
 	if err != nil {
 		return resource.Set{}, err
 	}
@@ -116,10 +117,10 @@ func (w *rendering) inputs() desired.Inputs {
 			Verify: options.Verify, Controller: options.Controller, Upgrade: w.Scope.Versions != nil, Declared: w.client.cluster,
 			Installed: w.installed, Interrupted: func(name string) bool { return interrupted[name] },
 		},
-		NewCluster:  func() bool { return w.State.Phase != identity.Existing },
+		NewCluster:  w.State.Phase != identity.Existing,
 		Unreachable: func(name string) bool { return w.Unreachable[name] != nil },
 		Machine:     func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory },
-		Now:         options.Now, Run: w.client.runID, Rendered: &desired.Renderings{},
+		Now:         options.Now, Run: w.client.runID,
 	}
 }
 

@@ -60,7 +60,7 @@ type Input struct {
 	// Unreachable are the hosts that could not be reached, and why.
 	Unreachable map[string]error
 	// Desired renders the desired resources of the hosts that the operation may change.
-	Desired desired.Renderer
+	Desired desired.Inputs
 	// Removal has the connections and the clock that the steps of a removal use when they run.
 	Removal removal.Inputs
 }

@@ -74,6 +74,7 @@ func Balancers(in Inputs) ([]resource.Resource, error) {
 		}
 		// The fact has a digest of all resources of the host, but may only depend on those in this run.
 		whole := newBuilder(in)
+		whole.rendered = b.rendered
 		if err := whole.all(h); err != nil {
 			return nil, err
 		}
@@ -108,11 +109,11 @@ func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 		Want: plan.State{"configuration": "as wanted"},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			want := peering
-			if !b.NewCluster() { // a new cluster has no stable UID yet
+			if !b.NewCluster { // a new cluster has no stable UID yet
 				want.UID = b.Bundle.UID()
 			}
 			lines, err := missingConfig(seen.Hosts[f5.Name], want)
-			if err != nil && b.NewCluster() {
+			if err != nil && b.NewCluster {
 				return nil, err
 			}
 			if err != nil { // only this BIG-IP is affected; the others can still be configured

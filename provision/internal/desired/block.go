@@ -95,7 +95,7 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 			if err != nil {
 				return err
 			}
-			if !b.NewCluster() { // in a new cluster, gateNodes has already waited for all nodes
+			if !b.NewCluster { // in a new cluster, gateNodes has already waited for all nodes
 				if err := ready(ctx, w, h.Name); err != nil {
 					return err
 				}
@@ -114,7 +114,7 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 					return err
 				},
 			}, w.Waiting)
-			if err == nil && !b.NewCluster() { // in a new cluster, the other pods are not running yet
+			if err == nil && !b.NewCluster { // in a new cluster, the other pods are not running yet
 				if err = waitForAnswer(ctx, w, pod); err == nil {
 					err = checkRouting(ctx, w, h, forwarding)
 				}
@@ -123,7 +123,7 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 				err = fmt.Errorf("%w\n%s", err, evidence.Pod(ctx, api, pod.GetNamespace(), pod.GetName()))
 				err = b.blameGateway(ctx, w, h, err)
 			}
-			if err == nil && !b.NewCluster() {
+			if err == nil && !b.NewCluster {
 				err = admit(ctx, w, h.Name)
 			}
 			if terr := finishVerification(context.WithoutCancel(ctx), api, pod, h.Name, err == nil); err == nil {
@@ -161,7 +161,7 @@ func (b *builder) blameGateway(ctx context.Context, w resource.Env, h inventory.
 // does not become Ready does not delay the others. gateWorkloads must not be among them: a pod of CoreDNS may be
 // waiting for this node.
 func (b *builder) verifyNeeds(h inventory.Host) []plan.ID {
-	if b.NewCluster() {
+	if b.NewCluster {
 		return []plan.ID{resource.GateID(gateNodes)}
 	}
 	return append(b.calicoIDs(), kubeletID(h), resource.UnitID(h.Name, manifests.KubeProxyUnit))

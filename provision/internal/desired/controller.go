@@ -24,7 +24,7 @@ func (b *builder) controller(h inventory.Host) error {
 		SnapshotEvery: etcd.SnapshotEvery.Duration(), SnapshotDirectory: etcd.SnapshotDirectory, SnapshotCommand: etcd.SnapshotCommand,
 		BackupRecipients: etcd.BackupRecipients, CertificateLifetime: b.shortLifetime(), ExposeMetrics: b.Cluster.ExposeMetrics,
 	}
-	files, err := b.Rendered.all(unit, unit.Files)
+	files, err := b.rendered.all(unit, unit.Files)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,8 @@ type builder struct {
 	Inputs
 	out   []resource.Resource
 	items []plan.Item // items[i] is the plan item of out[i]
+	// the files that have been rendered
+	rendered renderings
 	// the latest wanted state by kind and name; hosts that want the same share one map
 	wants  map[string]plan.State
 	kernel resource.Sysctls // the same on all hosts
@@ -41,19 +43,25 @@ type builder struct {
 }
 
 func newBuilder(in Inputs) *builder {
-	if in.Rendered == nil {
-		in.Rendered = &Renderings{}
-	}
 	if in.Run == nil {
 		in.Run = func() string { return "" }
 	}
-	return &builder{Inputs: in, versions: map[string]string{}, wants: map[string]plan.State{}}
+	return &builder{Inputs: in, rendered: renderings{}, versions: map[string]string{}, wants: map[string]plan.State{}}
 }
 
 // Build returns all resources of the cluster.
 func Build(in Inputs) ([]resource.Resource, error) {
 	set, err := buildSet(in)
 	return set.Resources, err
+}
+
+// All returns the resources of all hosts that are part of the run, and of the cluster.
+func (in Inputs) All() (resource.Set, error) {
+	set, err := buildSet(in)
+	if err != nil {
+		return resource.Set{}, fmt.Errorf("what the inventory asks for: %w", err)
+	}
+	return set, nil
 }
 
 // itemsPerHost is about how many resources a worker adds, including API objects. It only sizes a slice.
@@ -217,7 +225,7 @@ func (b *builder) packages(h inventory.Host) []plan.ID {
 
 // system adds the kernel settings and modules of a host.
 func (b *builder) system(h inventory.Host, needs []plan.ID) ([]plan.ID, error) {
-	files, err := b.Rendered.all("host", manifests.HostFiles)
+	files, err := b.rendered.all("host", manifests.HostFiles)
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +253,7 @@ func (b *builder) balancer(h inventory.Host, needs []plan.ID) ([]plan.ID, error)
 		return nil, nil
 	}
 	balancer := manifests.LoadBalancer{Masters: b.Kept.Backends(b.Cluster)}
-	files, err := b.Rendered.all(balancer, balancer.Files)
+	files, err := b.rendered.all(balancer, balancer.Files)
 	if err != nil {
 		return nil, err
 	}
@@ -298,7 +306,7 @@ func (b *builder) renderKubeconfig(path, user, certPath, keyPath string) (render
 		Cluster: b.Cluster.Name, Server: "https://" + b.endpoint(), User: user,
 		CAFile: pki.CAs()[0].Cert.Path, CertFile: certPath, KeyFile: keyPath,
 	}
-	return b.Rendered.one(config, func() (manifests.File, error) {
+	return b.rendered.one(config, func() (manifests.File, error) {
 		content, err := config.File()
 		return manifests.File{Path: path, Mode: 0o600, Content: content}, err
 	})

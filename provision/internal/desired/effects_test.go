@@ -93,7 +93,7 @@ func TestEffects(t *testing.T) {
 		t.Fatal(err)
 	}
 	in := Inputs{
-		Bundle: bundle, CalicoManifest: manifest(t), NewCluster: func() bool { return false },
+		Bundle: bundle, CalicoManifest: manifest(t),
 		Now: func() time.Time { return now }, Unreachable: func(string) bool { return false },
 		Machine: func(string) (int, int64) { return 4, 8 << 30 },
 	}

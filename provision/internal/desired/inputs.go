@@ -16,14 +16,12 @@ import (
 type Inputs struct {
 	Cluster *inventory.Cluster
 	Lock    artifact.Lock // the lock file, which pins the digests of downloads and images
-	// Bundle holds the cluster's CAs and shared keys. Only its rotations are read while the resources are built,
-	// and the rest when they are observed or applied.
+	// Bundle holds the cluster's CAs and shared keys. Its private keys may be missing until the resources are applied.
 	Bundle *trust.Bundle
 	// CalicoManifest is the release manifest of Calico.
 	CalicoManifest []byte
-	// NewCluster reports whether drover creates a new etcd cluster on the masters of the inventory.
-	// It is only called when resources are applied, because it may not be known before.
-	NewCluster func() bool
+	// NewCluster means that drover creates a new etcd cluster on the masters of the inventory.
+	NewCluster bool
 	Kept       Kept // cluster members that the inventory omits, and that stay connected
 	Joins
 	// Unreachable reports whether a host cannot be reached. Such a host has no resources of its own.
@@ -40,8 +38,6 @@ type Inputs struct {
 	// Run returns the ID of the current run, which is written to hosts. It may be nil, and returns
 	// "" until the run has an ID.
 	Run func() string
-	// Rendered caches rendered files. It may be nil.
-	Rendered *Renderings
 }
 
 // Releases controls which program versions a host gets, and how its installed files are checked.

@@ -69,7 +69,7 @@ func (b *builder) initialMembers(ctx context.Context, w resource.Env, h inventor
 	if j := b.joiner(h.Name); j != nil {
 		return b.joinOf(ctx, w, h, j)
 	}
-	if !b.NewCluster() {
+	if !b.NewCluster {
 		if w.Cluster.EtcdHealthyOn(ctx, h.Name) == nil {
 			return manifests.EtcdJoin{}, fmt.Errorf("its etcd is healthy, but %s is empty: its data is in another directory, perhaps because of the flag data-dir. Do not reset this host. Stop its etcd, move the directory `member` to %[1]s/member, and apply again. Until then, etcd does not start after a restart", manifests.EtcdDataDir)
 		}

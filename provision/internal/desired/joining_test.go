@@ -55,7 +55,7 @@ func planNeeds(t *testing.T, in Inputs) needsOf {
 		t.Fatal(err)
 	}
 	in.Cluster, in.Lock, in.Bundle, in.CalicoManifest = c, lock, bundle, manifest(t)
-	in.NewCluster, in.Unreachable = func() bool { return false }, func(string) bool { return false }
+	in.NewCluster, in.Unreachable = false, func(string) bool { return false }
 	rs, err := Build(in)
 	if err != nil {
 		t.Fatal(err)

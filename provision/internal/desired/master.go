@@ -40,7 +40,7 @@ func (b *builder) controlPlane(h inventory.Host, system []plan.ID) error {
 // Units with the same Serial are restarted one host at a time.
 func (b *builder) etcd(h inventory.Host, system []plan.ID) error {
 	etcd := manifests.Etcd{Service: b.serviceOf(h, "etcd", b.Cluster.Etcd.ExtraArgs), Name: h.Name, Address: h.Address}
-	files, err := b.Rendered.all(etcd, etcd.Files)
+	files, err := b.rendered.all(etcd, etcd.Files)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (b *builder) apiServer(h inventory.Host) error {
 		Service: b.serviceOf(h, "kube-apiserver", b.Cluster.APIServer.ExtraArgs), Address: h.Address, ServiceCIDR: b.Cluster.ServiceCIDR,
 		EtcdServers: []string{"https://" + netip.AddrPortFrom(h.Address, manifests.EtcdClientPort).String()},
 	}
-	files, err := b.Rendered.all(server, server.Files)
+	files, err := b.rendered.all(server, server.Files)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (b *builder) controllerManager(h inventory.Host) error {
 		Service: b.serviceOf(h, "kube-controller-manager", b.Cluster.ControllerManager.ExtraArgs), ClusterName: b.Cluster.Name, PodCIDR: b.Cluster.PodCIDR,
 		SigningDuration: b.shortLifetime(), SignerInKeyFile: b.rotatedCAs(),
 	}
-	files, err := b.Rendered.all(manager, manager.Files)
+	files, err := b.rendered.all(manager, manager.Files)
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (b *builder) controllerManager(h inventory.Host) error {
 
 func (b *builder) scheduler(h inventory.Host) error {
 	scheduler := manifests.Scheduler{Service: b.serviceOf(h, "kube-scheduler", b.Cluster.Scheduler.ExtraArgs)}
-	files, err := b.Rendered.all(scheduler, scheduler.Files)
+	files, err := b.rendered.all(scheduler, scheduler.Files)
 	if err != nil {
 		return err
 	}

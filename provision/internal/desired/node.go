@@ -47,7 +47,7 @@ func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error
 			c.Mirrors = append(c.Mirrors, manifests.RegistryMirror{Registry: r, Mirror: registry, PlainHTTP: b.Cluster.Artifacts.RegistryHTTP})
 		}
 	}
-	files, err := b.Rendered.all(c, c.Files)
+	files, err := b.rendered.all(c, c.Files)
 	if err != nil {
 		return "", err
 	}
@@ -102,7 +102,7 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 		return err
 	}
 	kubelet.KubeReserved = reserved
-	settings, err := b.Rendered.one(kubelet, kubelet.Settings)
+	settings, err := b.rendered.one(kubelet, kubelet.Settings)
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (b *builder) kubeProxy(h inventory.Host, needs []plan.ID) error {
 		Service: b.serviceOf(h, "kube-proxy", b.Cluster.KubeProxy.ExtraArgs), PodCIDR: b.Cluster.PodCIDR,
 		Config: b.configOf(h, "kube-proxy", b.Cluster.KubeProxy.Config),
 	}
-	settings, err := b.Rendered.one(proxy, proxy.Settings)
+	settings, err := b.rendered.one(proxy, proxy.Settings)
 	if err != nil {
 		return err
 	}
@@ -256,13 +256,13 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 			want := want
 			// Until it is verified, a new node takes no pods and announces no Service addresses. That is not needed in a
 			// new cluster, which has no clients yet.
-			want.Held = !b.NewCluster()
+			want.Held = !b.NewCluster
 			err := wait.For(ctx, wait.Condition{
 				What: "the API to accept Node " + h.Name, Limit: nodeLimit, Obstacle: w.NoWrites,
 				Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
 					// A kubelet cannot create its Lease until its host is recorded. The step that records all hosts
 					// may still wait for the removal of another machine.
-					if c.Before == nil && !b.NewCluster() {
+					if c.Before == nil && !b.NewCluster {
 						if err := api.SetHostAddresses(ctx, map[string]string{h.Name: h.Address.String()}); err != nil {
 							return err
 						}
@@ -271,7 +271,7 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 				}),
 			}, w.Waiting)
 			// Only a Node that was just created in an existing cluster can have a kubelet that is waiting for it.
-			if err != nil || c.Before != nil || b.NewCluster() || w.Hosts[h.Name] == nil {
+			if err != nil || c.Before != nil || b.NewCluster || w.Hosts[h.Name] == nil {
 				return err
 			}
 			return restartIfActive(ctx, w, h)

@@ -60,7 +60,7 @@ func (b *builder) objects() error {
 // has the Secrets with BGP passwords.
 func (b *builder) calico() (err error) {
 	image := func(ref string) string { return b.Lock.Image(b.Cluster, ref) }
-	if b.release, err = b.Rendered.calico(b.CalicoManifest, calico.Options{Endpoint: b.Cluster.API.Endpoint, Image: image}); err != nil {
+	if b.release, err = calico.Patch(b.CalicoManifest, calico.Options{Endpoint: b.Cluster.API.Endpoint, Image: image}); err != nil {
 		return fmt.Errorf("calico: %w", err)
 	}
 	n := calico.NetworkOf(b.Cluster)

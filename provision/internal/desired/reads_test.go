@@ -89,7 +89,7 @@ func bare(t *testing.T, path string) Inputs {
 	}
 	return Inputs{
 		Cluster: load(t, path, sure), Lock: artifact.Lock{Files: map[string]string{}}, Bundle: bundle, CalicoManifest: manifest(t),
-		NewCluster: func() bool { return true }, Unreachable: func(string) bool { return false }, Now: func() time.Time { return noon },
+		NewCluster: true, Unreachable: func(string) bool { return false }, Now: func() time.Time { return noon },
 	}
 }
 
@@ -104,7 +104,7 @@ func eventful(t *testing.T, in Inputs) Inputs {
 		}
 	}
 	joins := in.Cluster.KubeMasters[0]
-	in.NewCluster, in.Recovery.Number, in.Joining = func() bool { return false }, 1, []cluster.Machine{{Name: joins.Name, Address: joins.Address}}
+	in.NewCluster, in.Recovery.Number, in.Joining = false, 1, []cluster.Machine{{Name: joins.Name, Address: joins.Address}}
 	in.Upgrade, in.Installed = true, func(string, string) (string, string) { return "0.0.1", "" }
 	return in
 }

@@ -87,7 +87,7 @@ systemctl daemon-reload`
 // Its etcd is not given initial settings, and so does not start, before the step with the ID data has put its data in
 // place. That step must need the resources in forData. others are the remaining masters, which run no etcd.
 func ControlPlane(in Inputs, h inventory.Host, others []string, data plan.ID) (set resource.Set, forData []plan.ID, err error) {
-	in.NewCluster, in.Joins = func() bool { return true }, Joins{}
+	in.NewCluster, in.Joins = true, Joins{}
 	b := newBuilder(in)
 	system, _, err := b.base(h)
 	if err == nil {

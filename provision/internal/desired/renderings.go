@@ -4,19 +4,13 @@ import (
 	"bytes"
 	"fmt"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/calico"
 )
 
-// Renderings caches rendered files by their input. A thousand hosts have mostly the same files. Each file is thus
-// rendered, digested and stored once. The zero value is ready to use. It is not safe for concurrent use.
-type Renderings struct {
-	files   map[string][]rendering
-	release []*unstructured.Unstructured // the patched objects of Calico's release
-}
+// renderings caches rendered files by their input. A thousand hosts have mostly the same files. Each file is thus
+// rendered, digested and stored once. It is not safe for concurrent use.
+type renderings map[string][]rendering
 
 // rendering is a rendered file with its digests. digest is that of the equivalent form that older versions of
 // drover wrote (manifests.Former). Files are compared by it, so that upgrading drover restarts no service.
@@ -27,10 +21,10 @@ type rendering struct {
 }
 
 // all returns the result of render, cached under from, the value that determines the files' content.
-func (r *Renderings) all(from any, render func() ([]manifests.File, error)) ([]rendering, error) {
+func (r renderings) all(from any, render func() ([]manifests.File, error)) ([]rendering, error) {
 	// The printed form, with the type and sorted maps, identifies a value.
 	key := fmt.Sprintf("%T %+v", from, from)
-	if have, ok := r.files[key]; ok {
+	if have, ok := r[key]; ok {
 		return have, nil
 	}
 	files, err := render()
@@ -41,10 +35,7 @@ func (r *Renderings) all(from any, render func() ([]manifests.File, error)) ([]r
 	for i, f := range files {
 		out[i] = withDigests(f)
 	}
-	if r.files == nil {
-		r.files = map[string][]rendering{}
-	}
-	r.files[key] = out
+	r[key] = out
 	return out, nil
 }
 
@@ -59,7 +50,7 @@ func withDigests(f manifests.File) rendering {
 }
 
 // one is like all, for a single file.
-func (r *Renderings) one(from any, render func() (manifests.File, error)) (rendering, error) {
+func (r renderings) one(from any, render func() (manifests.File, error)) (rendering, error) {
 	files, err := r.all(from, func() ([]manifests.File, error) {
 		f, err := render()
 		return []manifests.File{f}, err
@@ -68,12 +59,4 @@ func (r *Renderings) one(from any, render func() (manifests.File, error)) (rende
 		return rendering{}, err
 	}
 	return files[0], nil
-}
-
-// calico returns the patched objects of Calico's release, which are the same during a run.
-func (r *Renderings) calico(manifest []byte, o calico.Options) (_ []*unstructured.Unstructured, err error) {
-	if r.release == nil {
-		r.release, err = calico.Patch(manifest, o)
-	}
-	return r.release, err
 }

@@ -47,8 +47,8 @@ func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
 	if err := errors.Join(in.Observed.API.PeersErr, in.Observed.API.NodesErr); err != nil {
 		return nil, fmt.Errorf("read the cluster's BGP passwords and nodes: %w", err)
 	}
-	steps := desired.Passwords{Inputs: in.Desired.Inputs, AllowOutage: o.AllowOutage}
-	// The renderer counts every host that is no target as unreachable, and this command has no targets.
+	steps := desired.Passwords{Inputs: in.Desired, AllowOutage: o.AllowOutage}
+	// in.Desired counts every host that is no target as unreachable, and this command has no targets.
 	steps.Unreachable = func(name string) bool { return in.Unreachable[name] != nil || in.Observed.Node(name).Name == "" }
 	p := &operation.Proposal{}
 	var previous []plan.ID

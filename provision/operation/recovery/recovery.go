@@ -226,7 +226,7 @@ func (r *recovering) record() identity.Recovery {
 
 // rendering returns the inputs of package desired for a cluster whose only master is the survivor.
 func (r *recovering) rendering() desired.Inputs {
-	d := r.in.Desired.Inputs
+	d := r.in.Desired
 	d.Kept = desired.Kept{}
 	d.Cluster = r.in.Cluster.Without(func(h inventory.Host) bool { return h.Role == inventory.RoleMaster && h.Name != r.survivor.Name })
 	return d

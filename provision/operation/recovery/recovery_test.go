@@ -58,7 +58,7 @@ func world(o Operation, masters string) (*planner, operation.Input) {
 	}
 	r.LeftOut = o.Lost
 	in := operation.Input{Cluster: r.Without(c), Observed: s, Unreachable: unreachable}
-	in.Desired.Inputs = desired.Inputs{Cluster: in.Cluster, Bundle: &trust.Bundle{}}
+	in.Desired = desired.Inputs{Cluster: in.Cluster, Bundle: &trust.Bundle{}}
 	return p, in
 }
 

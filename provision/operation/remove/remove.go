@@ -70,7 +70,7 @@ func (r *removing) remove() error {
 	steps := r.steps()
 	if r.changesAllBalancers(r.in.Cluster, r.in.Observed) {
 		// Render the load balancers of the remaining hosts that can be reached.
-		d := r.in.Desired.Inputs
+		d := r.in.Desired
 		d.Cluster, d.Unreachable = r.staying, func(name string) bool { return r.in.Unreachable[name] != nil }
 		lists, err := desired.Balancers(d)
 		if err != nil {
@@ -78,7 +78,7 @@ func (r *removing) remove() error {
 		}
 		r.p.Add(lists...)
 	}
-	r.p.Add(desired.Peerings(r.in.Desired.Inputs)...)
+	r.p.Add(desired.Peerings(r.in.Desired)...)
 	r.add(steps)
 	return nil
 }

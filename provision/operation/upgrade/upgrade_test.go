@@ -47,14 +47,14 @@ func input(t *testing.T) operation.Input {
 	for _, m := range c.KubeMasters {
 		in.Observed.Etcd.Status.Members = append(in.Observed.Etcd.Status.Members, etcd.MemberStatus{Member: etcd.Member{Name: m.Name}, LeaderID: 1})
 	}
-	in.Desired.Inputs = desired.Inputs{
+	in.Desired = desired.Inputs{
 		Cluster: c, Lock: artifact.Lock{Files: map[string]string{}}, Bundle: bundle, CalicoManifest: calico,
 		Releases: desired.Releases{
 			Upgrade: true, Declared: c,
 			Installed: func(_, _ string) (string, string) { return "0.0.1", "" },
 		},
-		Now:        time.Now,
-		NewCluster: func() bool { return false }, Unreachable: func(name string) bool { return in.Unreachable[name] != nil },
+		Now:         time.Now,
+		Unreachable: func(name string) bool { return in.Unreachable[name] != nil },
 	}
 	for _, r := range artifact.All(c) {
 		in.Desired.Lock.Files[r.Path] = "sha256:" + strings.Repeat("0", 64)
