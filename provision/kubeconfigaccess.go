@@ -11,7 +11,6 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/access"
-	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -126,5 +125,5 @@ const apiLimit = 30 * time.Second
 
 // retry calls do with a ready API server until it succeeds. what completes "waiting for".
 func (s signer) retry(ctx context.Context, what string, do func(context.Context, *kube.Client) error) error {
-	return wait.For(ctx, wait.Condition{What: what, Limit: apiLimit, Check: cluster.WithAPI(s.api, do)}, nil)
+	return wait.For(ctx, wait.Condition{What: what, Limit: apiLimit, Check: s.api.WithAPI(do)}, nil)
 }

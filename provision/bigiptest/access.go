@@ -97,10 +97,10 @@ func (t *token) reply() props {
 func (d *Device) Tokens(user string) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return validTokens(d, user)
+	return d.validTokens(user)
 }
 
-func validTokens(d *Device, user string) int {
+func (d *Device) validTokens(user string) int {
 	n, now := 0, d.options.Now()
 	for _, t := range d.tokens {
 		if t.user == user && !t.expired(now) {
@@ -116,7 +116,7 @@ func login(c *call) (any, error) {
 	if u == nil || u.password != text(c.body["password"]) {
 		return nil, unauthorized("Authentication failed.")
 	}
-	if validTokens(d, u.name) >= maxTokens {
+	if d.validTokens(u.name) >= maxTokens {
 		return nil, &refusal{status: 400, form: restjavad, message: "user " + u.name + " has reached maximum active login tokens"}
 	}
 	maps.DeleteFunc(d.tokens, func(_ string, t *token) bool { return t.expired(now) })

@@ -86,7 +86,7 @@ func (d *Device) Config() Config {
 		c.Virtuals[name] = virtualOf(s, o)
 	}
 	for name, o := range s.objects[pools] {
-		c.Pools[name] = poolOf(d, o)
+		c.Pools[name] = d.poolOf(o)
 	}
 	for name, o := range s.objects[monitors] {
 		_, port, _ := splitPort(o.text("destination"))
@@ -115,7 +115,7 @@ func (d *Device) Pool(name string) (Pool, bool) {
 	if o == nil {
 		return Pool{}, false
 	}
-	return poolOf(d, o), true
+	return d.poolOf(o), true
 }
 
 func virtualOf(s *store, o *object) Virtual {
@@ -146,24 +146,24 @@ func virtualOf(s *store, o *object) Virtual {
 	return v
 }
 
-func poolOf(d *Device, o *object) Pool {
+func (d *Device) poolOf(o *object) Pool {
 	p := Pool{
 		Name: o.path, Description: o.text("description"), Mode: o.text("loadBalancingMode"),
 		ServiceDownAction: o.text("serviceDownAction"), ReselectTries: o.number("reselectTries"),
 	}
 	p.Monitors, p.MinMonitors = parseMonitorRule(o.text("monitor"))
 	for _, m := range d.store.list(members + o.path) {
-		p.Members = append(p.Members, memberOf(d, m))
+		p.Members = append(p.Members, d.memberOf(m))
 	}
 	return p
 }
 
-func memberOf(d *Device, o *object) Member {
+func (d *Device) memberOf(o *object) Member {
 	name, port, _ := splitPort(o.path)
 	ip, _ := parseAddress(o.text("address"))
 	m := Member{Name: o.path, Description: o.text("description"), Addr: netip.AddrPortFrom(ip, port)}
 	m.Monitors, _ = parseMonitorRule(monitorRule(d.store, o))
-	m.Session, m.State = condition(d, o)
+	m.Session, m.State = d.condition(o)
 	node := d.store.get(key{nodes, name})
 	if node.text("session") == "user-disabled" {
 		m.Session = "user-disabled"
@@ -187,7 +187,7 @@ func monitorRule(s *store, o *object) string {
 
 // condition returns the session and the state of a member or a node as they read: what a user has
 // set, and else what the monitors found.
-func condition(d *Device, o *object) (session, state string) {
+func (d *Device) condition(o *object) (session, state string) {
 	session, state = "user-enabled", "unchecked"
 	if monitorRule(d.store, o) != "" {
 		session, state = "monitor-enabled", "checking"

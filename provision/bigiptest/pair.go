@@ -98,7 +98,7 @@ func (g *group) sync(from *Device) {
 
 // configSync runs "config-sync to-group G" or "from-group". Unverified: without a connection to the
 // peer it succeeds and does nothing, so that only the sync status tells.
-func configSync(d *Device, args []string) error {
+func (d *Device) configSync(args []string) error {
 	args = slices.DeleteFunc(args, func(a string) bool { return a == "config-sync" || a == "force-full-load-push" })
 	g := d.group
 	switch {
@@ -122,7 +122,7 @@ func readCluster(c *call) (any, error) {
 	for _, unit := range d.units() {
 		name := unit.options.Hostname
 		devices = append(devices, clusterObject(c, "cm/device", name, props{
-			"hostname": name, "version": unit.options.Version, "selfDevice": fmt.Sprint(unit == d), "failoverState": failoverState(unit),
+			"hostname": name, "version": unit.options.Version, "selfDevice": fmt.Sprint(unit == d), "failoverState": unit.failoverState(),
 		}))
 	}
 	groups = append(groups, clusterObject(c, "cm/device-group", "device_trust_group", props{"type": "sync-only", "autoSync": "enabled"}))
@@ -139,9 +139,9 @@ func readCluster(c *call) (any, error) {
 		return collection(c, c.path, groups), nil
 	case "cm/failover-status":
 		color := map[bool]string{true: "green", false: "gray"}[d.active()]
-		return status(c, props{"color": color, "status": strings.ToUpper(failoverState(d)), "summary": "1/1 " + failoverState(d)}), nil
+		return status(c, props{"color": color, "status": strings.ToUpper(d.failoverState()), "summary": "1/1 " + d.failoverState()}), nil
 	case "cm/sync-status":
-		return status(c, syncStatus(d)), nil
+		return status(c, d.syncStatus()), nil
 	}
 	for _, o := range append(devices, groups...) {
 		if o["selfLink"] == c.link(c.path) {
@@ -156,7 +156,7 @@ func clusterObject(c *call, collection, name string, p props) props {
 	return identify(p, "/Common/"+name)
 }
 
-func failoverState(d *Device) string {
+func (d *Device) failoverState() string {
 	switch {
 	case d.faults.phase == Off:
 		return "offline"
@@ -166,7 +166,7 @@ func failoverState(d *Device) string {
 	return "standby"
 }
 
-func syncStatus(d *Device) props {
+func (d *Device) syncStatus() props {
 	g := d.group
 	if g == nil {
 		return props{"color": "green", "mode": "standalone", "status": "Standalone", "summary": " "}

@@ -160,7 +160,7 @@ func render(c *call, o *object) props {
 	case monitors:
 		p["generation"] = 0
 	case nodes, members:
-		p["session"], p["state"] = condition(c.device, o)
+		p["session"], p["state"] = c.device.condition(o)
 	case pools:
 		p["membersReference"] = subcollection(c, o, "members", func() (items []props) {
 			for _, m := range c.device.store.list(members + o.path) {

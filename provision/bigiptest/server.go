@@ -124,7 +124,7 @@ func (c *call) route() (any, error) {
 			return nil, err
 		}
 		c.log(0)
-		commit(c.device)
+		c.device.commit()
 		if o == nil {
 			return nil, nil
 		}
@@ -194,7 +194,7 @@ func (c *call) log(transaction int64) {
 	}
 }
 
-func commit(d *Device) {
+func (d *Device) commit() {
 	changes := d.store.commit()
 	d.notify()
 	if d.group != nil {

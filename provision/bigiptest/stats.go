@@ -35,7 +35,7 @@ func readStats(c *call, k *kind, objects []*object, suffix string) (any, error) 
 	}
 	var rows []row
 	for _, o := range objects {
-		r := rowOf(c.device, o)
+		r := c.device.rowOf(o)
 		if suffix == "stats" && c.major() < 14 { // the name comes twice
 			r.uri += "/" + escape(o.path)
 		}
@@ -56,13 +56,13 @@ func readStats(c *call, k *kind, objects []*object, suffix string) (any, error) 
 	}), nil
 }
 
-func rowOf(d *Device, o *object) row {
+func (d *Device) rowOf(o *object) row {
 	r := row{uri: o.uri(), side: "serverside", sources: map[key]Stats{}}
 	var all []Member
 	enabled := true
 	switch o.kind.path {
 	case members:
-		m := memberOf(d, o)
+		m := d.memberOf(o)
 		node, _, _ := splitPort(o.path)
 		all, enabled = []Member{m}, m.Session != "user-disabled"
 		r.sources[key{o.pool, o.path}] = Stats{}
@@ -72,7 +72,7 @@ func rowOf(d *Device, o *object) row {
 			"sessionStatus": strings.TrimPrefix(strings.Replace(m.Session, "user-enabled", "enabled", 1), "monitor-"),
 		}
 	case pools:
-		all = poolOf(d, o).Members
+		all = d.poolOf(o).Members
 		active, available := 0, 0
 		for _, m := range all {
 			r.sources[key{o.path, m.Name}] = Stats{}
@@ -89,7 +89,7 @@ func rowOf(d *Device, o *object) row {
 		}
 	case virtuals:
 		if pool := d.store.get(key{pools, o.text("pool")}); pool != nil {
-			all = poolOf(d, pool).Members
+			all = d.poolOf(pool).Members
 		}
 		r.side, enabled = "clientside", o.props["enabled"] == true
 		r.sources[key{o.path, ""}], r.noHTTP = Stats{}, !virtualOf(d.store, o).HTTP

@@ -68,7 +68,7 @@ func runCommand(c *call) (any, error) {
 			d.group.failover()
 		}
 	case strings.HasPrefix(c.path, "cm") && command == "run":
-		if err := configSync(d, strings.Fields(args)); err != nil {
+		if err := d.configSync(strings.Fields(args)); err != nil {
 			return nil, err
 		}
 	default:

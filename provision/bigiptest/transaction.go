@@ -113,7 +113,7 @@ func (t *transaction) run(c *call) (any, error) {
 	for _, command := range t.commands {
 		command.log(t.id)
 	}
-	commit(c.device)
+	c.device.commit()
 	t.state, t.commands = "COMPLETED", nil
 	return t.reply(c), nil
 }

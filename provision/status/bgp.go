@@ -246,7 +246,7 @@ func (o *Observation) bigIPSessions(ctx context.Context, b inventory.BigIP) ([]b
 	for i, n := range peering.Neighbors {
 		peering.Neighbors[i].Blocks = blocks.Announced(n.Name)
 		joined := o.State.API.NodesErr != nil || o.State.Node(n.Name).Exists()
-		peering.Neighbors[i].Services = n.Services && joined && !isHeld(ctx, o, n.Name)
+		peering.Neighbors[i].Services = n.Services && joined && !o.isHeld(ctx, n.Name)
 	}
 	findings := bgp.Verify(peering, sessions, routes)
 	if err != nil { // routes cannot be checked without the address blocks

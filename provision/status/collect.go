@@ -55,12 +55,12 @@ func (o *Observation) Status(ctx context.Context) Status {
 	var unserved problems
 	var asked sync.WaitGroup // runs in parallel with the queries below
 	if err == nil {
-		asked.Go(func() { network, networkErr = networkTrouble(ctx, o) })
-		asked.Go(func() { unserved = unservedProblems(ctx, o) })
+		asked.Go(func() { network, networkErr = o.networkTrouble(ctx) })
+		asked.Go(func() { unserved = o.unservedProblems(ctx) })
 	}
 	asked.Go(func() {
-		broken, linksErr = brokenLinks(ctx, o)
-		out.rules = blockingRules(ctx, o, broken)
+		broken, linksErr = o.brokenLinks(ctx)
+		out.rules = o.blockingRules(ctx, broken)
 	})
 	asked.Go(func() { out.Inventory = o.differences(ctx) })
 	asked.Go(func() { out.BGP = o.BGP(ctx) })
@@ -82,13 +82,13 @@ func (o *Observation) Status(ctx context.Context) Status {
 		out.Hosts[i].Network = network[h.Name]
 	}
 	out.noteLinks(broken)
-	unknown, unasked := unseen(o, out)
+	unknown, unasked := o.unseen(out)
 	unknown.unknown("whether calico-node is ready", networkErr)
 	unknown.unknown("whether all hosts reach the masters", linksErr)
 	if out.API.OK {
 		unknown = append(unknown, notePressures(ctx, o.State.API.Snapshot, out.Hosts)...)
 	}
-	out.running, out.Unasked = slices.Concat(o.runningProblems(), unserved, markHeld(ctx, o, out.Hosts), unknown), unasked
+	out.running, out.Unasked = slices.Concat(o.runningProblems(), unserved, o.markHeld(ctx, out.Hosts), unknown), unasked
 	out.Problems = append(o.copyProblems(), out.findProblems()...).lines()
 	return out
 }
@@ -154,7 +154,7 @@ func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeSta
 		}
 	}
 	if !out.isNew() { // a new host gets the whole preflight
-		checkMachine(o, h, &out)
+		o.checkMachine(h, &out)
 	}
 	out.Certificates = append(o.certificates(h.Name), o.kubeletCertificates(h.Name)...)
 	slices.SortStableFunc(out.Certificates, func(a, b Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
@@ -237,11 +237,11 @@ func (o *Observation) etcdStatus(ctx context.Context) EtcdStatus {
 	}
 	status, err := o.askEtcd(ctx)
 	if err != nil {
-		out.Text, out.data = err.Error(), etcdDataProblems(o, etcd.Agreement{})
+		out.Text, out.data = err.Error(), o.etcdDataProblems(etcd.Agreement{})
 		return out
 	}
-	agreement := compareEtcd(ctx, o, status)
-	out.Agreement, out.data = agreement.String(), etcdDataProblems(o, agreement)
+	agreement := o.compareEtcd(ctx, status)
+	out.Agreement, out.data = agreement.String(), o.etcdDataProblems(agreement)
 	out.Health = Health{OK: true, Text: "healthy"}
 	if err := status.Err(); err != nil {
 		out.Health = Health{Text: err.Error()}

@@ -3,7 +3,6 @@ package status
 import (
 	"context"
 
-	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/resource"
 )
@@ -12,17 +11,17 @@ import (
 const membersDiffer = "its members hold different data"
 
 // compareEtcd compares the members' data, unless the observation has done so for a member that cannot start.
-func compareEtcd(ctx context.Context, o *Observation, s etcd.Status) etcd.Agreement {
+func (o *Observation) compareEtcd(ctx context.Context, s etcd.Status) etcd.Agreement {
 	if len(o.State.Etcd.Broken) > 0 {
 		return o.State.Etcd.Agreement
 	}
 	access, done := o.connectAnyAPIServer()
 	defer done()
-	return cluster.CompareEtcd(ctx, access, s)
+	return access.CompareEtcd(ctx, s)
 }
 
 // etcdDataProblems returns the problems of members that differ, cannot start, or could not be compared.
-func etcdDataProblems(o *Observation, a etcd.Agreement) (ps problems) {
+func (o *Observation) etcdDataProblems(a etcd.Agreement) (ps problems) {
 	for _, f := range o.EtcdFaults(a) {
 		rank := harmMember
 		if f.Recovers {

@@ -8,7 +8,7 @@ import (
 )
 
 // isHeld reports whether a node is known to have kube.HoldTaint.
-func isHeld(ctx context.Context, o *Observation, name string) (held bool) {
+func (o *Observation) isHeld(ctx context.Context, name string) (held bool) {
 	if api := o.State.API.Snapshot; api != nil {
 		_, held, _ = api.Unverified(ctx, name) // a snapshot has the Nodes already
 	}
@@ -17,11 +17,11 @@ func isHeld(ctx context.Context, o *Observation, name string) (held bool) {
 
 // markHeld sets Node.Held of the hosts, and returns a problem for each such node that is Ready. One that is not has a
 // more basic problem. Only the first few are asked for a gateway, as many share one.
-func markHeld(ctx context.Context, o *Observation, hosts []HostStatus) (ps problems) {
+func (o *Observation) markHeld(ctx context.Context, hosts []HostStatus) (ps problems) {
 	const held = "%s: it is held by the taint " + kube.HoldTaint + " and takes no pods, because its pod network has not passed its test"
 	for i := range hosts {
 		h := &hosts[i]
-		h.Node.Held = isHeld(ctx, o, h.Name)
+		h.Node.Held = o.isHeld(ctx, h.Name)
 		if !h.Node.Held || !h.Node.Ready || h.Unreachable != "" {
 			continue
 		}

@@ -27,7 +27,7 @@ type link struct {
 
 // links returns the connections to try: between etcd's members, and from each host to the running API servers. With an
 // API endpoint, hosts do not connect to the masters directly.
-func links(o *Observation) (all []link) {
+func (o *Observation) links() (all []link) {
 	is := func(h inventory.Host, unit string, states ...string) bool {
 		return o.Source.Fleet.Connected(h.Name) && o.Unreachable[h.Name] == nil && slices.Contains(states, o.State.Probes[h.Name].Units[unit].Active)
 	}
@@ -47,8 +47,8 @@ func links(o *Observation) (all []link) {
 
 // brokenLinks dials the links through SSH, and returns those that fail twice. The error is that of a link that could not
 // be tried, unless sshd forbids forwarding: Status.Unasked names such hosts.
-func brokenLinks(ctx context.Context, o *Observation) (broken []link, _ error) {
-	all := links(o)
+func (o *Observation) brokenLinks(ctx context.Context) (broken []link, _ error) {
+	all := o.links()
 	names := make([]string, len(all))
 	for i, l := range all {
 		names[i] = l.from

@@ -20,7 +20,7 @@ import (
 // This file finds what is wrong with the machines below the units, and what could not be looked at.
 
 // checkMachine runs the checks of the preflight that the probe of a host can answer, and notes in out those that fail.
-func checkMachine(o *Observation, h inventory.Host, out *HostStatus) {
+func (o *Observation) checkMachine(h inventory.Host, out *HostStatus) {
 	running := o.State.Probes[h.Name].Running
 	disks := preflight.Unwritable(o.Cluster, h, running.Vitals)
 	for _, f := range running.Foreign.Faults(o.Cluster) { // directories with disks of their own
@@ -49,7 +49,7 @@ func checkMachine(o *Observation, h inventory.Host, out *HostStatus) {
 
 // notePressures notes the pressure conditions of the hosts' Nodes.
 func notePressures(ctx context.Context, access *cluster.Client, hosts []HostStatus) (ps problems) {
-	pressures, err := cluster.Pressures(ctx, access)
+	pressures, err := access.Pressures(ctx)
 	for i, h := range hosts {
 		hosts[i].Node.Pressures = pressures[h.Name]
 	}
@@ -81,7 +81,7 @@ func (ps *problems) unknown(what string, err error) {
 }
 
 // unseen returns the questions of the observation that failed, and those that a setting rules out.
-func unseen(o *Observation, s Status) (failed problems, ruledOut []string) {
+func (o *Observation) unseen(s Status) (failed problems, ruledOut []string) {
 	if s.API.OK && s.Etcd.OK { // otherwise that is the reason
 		for _, why := range o.Unseen {
 			failed.adopt(harmLater, askAgain, why)

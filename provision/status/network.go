@@ -21,7 +21,7 @@ const seeLog = "; see its log: "
 
 // networkTrouble returns, by node, why its calico-node pod is not ready. It skips nodes without a kubelet heartbeat,
 // whose pod status is outdated.
-func networkTrouble(ctx context.Context, o *Observation) (map[string]string, error) {
+func (o *Observation) networkTrouble(ctx context.Context) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
 	defer cancel()
 	api, err := o.State.API.Snapshot.API(ctx)
@@ -45,7 +45,7 @@ func networkTrouble(ctx context.Context, o *Observation) (map[string]string, err
 
 // blockingRules describes firewall rules that block the API port. It checks only the first few hosts, as most have
 // the same rules.
-func blockingRules(ctx context.Context, o *Observation, broken []link) (ps problems) {
+func (o *Observation) blockingRules(ctx context.Context, broken []link) (ps problems) {
 	const most = 3
 	unreached := map[string]bool{}
 	for _, l := range broken {

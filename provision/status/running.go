@@ -18,7 +18,7 @@ func (o *Observation) runningProblems() (ps problems) {
 	var flaws alike
 	for _, r := range o.Wanted.Resources {
 		if u, ok := r.(resource.Unit); ok {
-			if flaw := resource.Flaw(u, o.State.Probes[u.Host]); flaw != "" {
+			if flaw := u.Flaw(o.State.Probes[u.Host]); flaw != "" {
 				flaws.add(u.Host, fmt.Sprintf("%s is active, but %s", u.Name, flaw))
 			}
 		}
@@ -48,7 +48,7 @@ func (o *Observation) runningProblems() (ps problems) {
 
 // unservedProblems names the Services of type LoadBalancer that have no ready pod. `drover check` does not, because
 // `drover apply` cannot mend that.
-func unservedProblems(ctx context.Context, o *Observation) (ps problems) {
+func (o *Observation) unservedProblems(ctx context.Context) (ps problems) {
 	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
 	defer cancel()
 	found := o.State.API.Balancing.WithPods(ctx, o.State.Access)

@@ -213,11 +213,11 @@ func (ms Masters) named(name string) (Master, error) {
 }
 
 // Answering returns the master whose API server was ready last, or else the first. The client must have masters.
-func Answering(a *Client) Master { return a.root().affinity.preferred(a.Masters)[0] }
+func (a *Client) Answering() Master { return a.root().affinity.preferred(a.Masters)[0] }
 
 // PassOverLostEtcd has the second master tried first if the etcd of the first is not healthy. An API server that has
 // just lost its etcd says for a moment that it is ready, and requests to it then hang.
-func PassOverLostEtcd(ctx context.Context, a *Client) {
+func (a *Client) PassOverLostEtcd(ctx context.Context) {
 	if len(a.Masters) > 1 && a.EtcdHealthyOn(ctx, a.Masters[0].Name) != nil {
 		a.root().affinity.prefer(a.Masters[1].Name)
 	}

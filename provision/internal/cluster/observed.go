@@ -50,7 +50,7 @@ func (a *Client) EtcdStatus(ctx context.Context) (etcd.Status, error) {
 }
 
 // CompareEtcd compares the data of the members that answer in s: see etcd.Client.Compare.
-func CompareEtcd(ctx context.Context, a *Client, s etcd.Status) etcd.Agreement {
+func (a *Client) CompareEtcd(ctx context.Context, s etcd.Status) etcd.Agreement {
 	client, err := a.Etcd()
 	if err != nil {
 		return etcd.Agreement{Err: err}

@@ -70,7 +70,7 @@ func Query[T any](ctx context.Context, a *Client, what string, ask func(context.
 
 // WithAPI turns do into the check of a wait. Each call gives it an API server that is ready then, so that the wait
 // outlasts the restart of one.
-func WithAPI(a *Client, do func(context.Context, *kube.Client) error) func(context.Context) error {
+func (a *Client) WithAPI(do func(context.Context, *kube.Client) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		api, err := a.API(ctx)
 		if err != nil {
@@ -81,7 +81,7 @@ func WithAPI(a *Client, do func(context.Context, *kube.Client) error) func(conte
 }
 
 // NodeState reads the state of a Node from a ready API server. It is never cached.
-func NodeState(ctx context.Context, a *Client, name string) (kube.NodeState, error) {
+func (a *Client) NodeState(ctx context.Context, name string) (kube.NodeState, error) {
 	api, err := a.API(ctx)
 	if err != nil {
 		return kube.NodeState{}, err
@@ -145,7 +145,7 @@ func (a *Client) NodeStates(ctx context.Context) ([]kube.NodeState, error) {
 }
 
 // Pressures returns the pressure conditions that hold, by node.
-func Pressures(ctx context.Context, a *Client) (map[string][]string, error) {
+func (a *Client) Pressures(ctx context.Context) (map[string][]string, error) {
 	nodes, err := a.allNodes(ctx)
 	return nodes.Pressures(), err
 }

@@ -57,7 +57,7 @@ func (b *builder) addresses() resource.Step {
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			return wait.For(ctx, wait.Condition{
 				What: "the API to accept the addresses of the hosts", Limit: nodeLimit, Obstacle: w.NoWrites,
-				Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
+				Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
 					have, err := api.HostAddresses(ctx)
 					if err == nil {
 						err = api.SetHostAddresses(ctx, addressChanges(have, want))

@@ -139,7 +139,7 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 func admit(ctx context.Context, w resource.Env, name string) error {
 	return wait.For(ctx, wait.Condition{
 		What: "the API to put " + name + " in service", Limit: nodeLimit, Obstacle: w.NoWrites,
-		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error { return api.Admit(ctx, name) }),
+		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error { return api.Admit(ctx, name) }),
 	}, w.Waiting)
 }
 
@@ -202,7 +202,7 @@ func waitForAnswer(ctx context.Context, w resource.Env, pod *unstructured.Unstru
 	from, by := w.Cluster.Masters[0], "" // by: a network policy that may block the connection
 	err := wait.For(ctx, wait.Condition{
 		What: fmt.Sprintf("the pod %s to answer %s", pod.GetName(), from.Name), Limit: answerLimit, Every: time.Second,
-		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) (err error) {
+		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) (err error) {
 			if by, err = blockingNetworkPolicy(ctx, api); by != "" || err != nil {
 				return err
 			}

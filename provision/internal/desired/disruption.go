@@ -16,7 +16,7 @@ import (
 func canStopEtcd(master string) func(context.Context, resource.Env) error {
 	return func(ctx context.Context, w resource.Env) error {
 		if s, err := w.Cluster.EtcdStatus(ctx); err == nil && len(s.Members) > 1 && s.Quorum().Has() {
-			if members := cluster.CompareEtcd(ctx, w.Cluster, s); members.Differs() {
+			if members := w.Cluster.CompareEtcd(ctx, s); members.Differs() {
 				return fmt.Errorf("%s; `drover status` says how to keep one side", members)
 			}
 		}

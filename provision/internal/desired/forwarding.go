@@ -14,7 +14,6 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/calico"
-	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/evidence"
 	"github.com/droverctl/drover/provision/internal/foreign"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -113,7 +112,7 @@ func (f forwardingTest) throughGateway(ctx context.Context, w resource.Env, h in
 	}
 	return wait.For(ctx, wait.Condition{
 		What: h.Name + " to reach the pods of the service kube-dns", Limit: answerLimit, Every: time.Second,
-		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
+		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
 			if by, err := blockingNetworkPolicy(ctx, api); by != "" || err != nil {
 				return err // waitForAnswer has told of the policy
 			}

@@ -18,7 +18,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/allocatable"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/calico"
-	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/resource"
@@ -259,7 +258,7 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 			want.Held = !b.NewCluster
 			err := wait.For(ctx, wait.Condition{
 				What: "the API to accept Node " + h.Name, Limit: nodeLimit, Obstacle: w.NoWrites,
-				Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
+				Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
 					// A kubelet cannot create its Lease until its host is recorded. The step that records all hosts
 					// may still wait for the removal of another machine.
 					if c.Before == nil && !b.NewCluster {

@@ -59,10 +59,10 @@ func (c *Client) Compare(ctx context.Context, s Status) (a Agreement) {
 		defer one.Close()
 		all = append(all, &witness{Member: m.Member, conn: one})
 	}
-	sides := settle(ctx, c, all)
+	sides := c.settle(ctx, all)
 	serving := sides
 	for _, w := range all {
-		if w.err != nil && strayed(ctx, c, w, serving) {
+		if w.err != nil && c.strayed(ctx, w, serving) {
 			w.err, sides = nil, append(sides, []*witness{w})
 		}
 	}
@@ -85,7 +85,7 @@ func (c *Client) Compare(ctx context.Context, s Status) (a Agreement) {
 
 // strayed reports whether a member that answers no read through the quorum has a history that none of the sides has.
 // Such a member never catches up, unlike one that lags.
-func strayed(ctx context.Context, c *Client, w *witness, sides [][]*witness) bool {
+func (c *Client) strayed(ctx context.Context, w *witness, sides [][]*witness) bool {
 	if len(sides) == 0 || c.memberStatus(ctx, w.Member).Err != nil { // a frozen one would use up compareLimit
 		return false
 	}
@@ -95,7 +95,7 @@ func strayed(ctx context.Context, c *Client, w *witness, sides [][]*witness) boo
 	}
 	w.second = own.HashRevision
 	mayBeOf := func(side []*witness) bool {
-		if _, err := revision(ctx, c, side[0]); err != nil {
+		if _, err := c.revision(ctx, side[0]); err != nil {
 			return true
 		}
 		other, err := side[0].conn.HashKV(ctx, side[0].ClientURLs[0], own.HashRevision)
@@ -109,10 +109,10 @@ func strayed(ctx context.Context, c *Client, w *witness, sides [][]*witness) boo
 
 // settle returns the groups of members with the same data. A difference counts when two rounds find the same
 // groups with the same compactions: members that a compaction had not reached in one round have it in the next.
-func settle(ctx context.Context, c *Client, all []*witness) [][]*witness {
+func (c *Client) settle(ctx context.Context, all []*witness) [][]*witness {
 	var before string
 	for range compareRounds {
-		sides, whole := round(ctx, c, all)
+		sides, whole := c.round(ctx, all)
 		found := ""
 		for _, side := range sides {
 			found += fmt.Sprintln(namesOf(side), side[0].hash.compacted)
@@ -131,9 +131,9 @@ func settle(ctx context.Context, c *Client, all []*witness) [][]*witness {
 
 // round groups the members by their revisions, and each group by its hashes. whole is false if a group could not be
 // hashed at one revision.
-func round(ctx context.Context, c *Client, all []*witness) (sides [][]*witness, whole bool) {
-	all = ask(all, func(w *witness) (err error) { w.first, err = revision(ctx, c, w); return err })
-	all = ask(all, func(w *witness) (err error) { w.second, err = revision(ctx, c, w); return err })
+func (c *Client) round(ctx context.Context, all []*witness) (sides [][]*witness, whole bool) {
+	all = ask(all, func(w *witness) (err error) { w.first, err = c.revision(ctx, w); return err })
+	all = ask(all, func(w *witness) (err error) { w.second, err = c.revision(ctx, w); return err })
 	for _, group := range byRevision(all) {
 		if len(group) == 1 {
 			group[0].hash, sides = hash{}, append(sides, group)
@@ -189,7 +189,7 @@ func hashAll(ctx context.Context, group []*witness) []*witness {
 }
 
 // revision returns a member's revision at a read through the quorum.
-func revision(ctx context.Context, c *Client, w *witness) (int64, error) {
+func (c *Client) revision(ctx context.Context, w *witness) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 	read, err := w.conn.Get(ctx, "health")

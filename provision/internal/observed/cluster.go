@@ -24,7 +24,7 @@ func (c *collector) askCluster(ctx context.Context) {
 	access := c.State.Access
 	access.Open()
 	if c.want.Units { // it costs a connection, and units are asked when a master may have failed
-		cluster.PassOverLostEtcd(ctx, access)
+		access.PassOverLostEtcd(ctx)
 	}
 	if _, c.API.Err = access.API(ctx); c.API.Err != nil {
 		defer access.Close() // etcd may still answer
@@ -74,7 +74,7 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 		asked.Go(func() { c.API.Balancing = balancing.Find(ctx, snapshot, c.Cluster) })
 	}
 	if c.want.Health && len(access.Masters) > 0 {
-		asked.Go(func() { c.Etcd.Full = cluster.Answering(access).EtcdFull(ctx, access.Bundle, c.Now()) })
+		asked.Go(func() { c.Etcd.Full = access.Answering().EtcdFull(ctx, access.Bundle, c.Now()) })
 	}
 	var members []cluster.Machine
 	members, c.Etcd.Err = access.EtcdMembers(ctx)

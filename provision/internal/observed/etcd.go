@@ -29,7 +29,7 @@ func (c *collector) askEtcd(ctx context.Context, needed bool) {
 
 // compare also counts the members that have found a difference themselves, at their start.
 func compare(ctx context.Context, access *cluster.Client, e Etcd) etcd.Agreement {
-	a := cluster.CompareEtcd(ctx, access, e.Status)
+	a := access.CompareEtcd(ctx, e.Status)
 	for _, name := range slices.Sorted(maps.Keys(e.Broken)) {
 		if e.Broken[name] != evidence.EtcdDiffers {
 			continue

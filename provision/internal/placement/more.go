@@ -13,7 +13,7 @@ func (s *state) more(i, enough int) int {
 		return s.roomFor(w, enough)
 	case 1:
 		s.open(i) // counts the workload's pods per domain, in s.hard
-		defer clearSlots(s, i)
+		defer s.clearSlots(i)
 		return min(enough, s.spreadOver(w, s.hard[0]))
 	}
 	// With two hard topology spread constraints, the number depends on the choice of nodes, so place the pods

@@ -36,7 +36,7 @@ func (s *state) schedule(i, pods int) {
 		pods -= s.take(i, min(pods, batch(len(s.order))))
 	}
 	s.jobs[i].missing += pods
-	clearSlots(s, i)
+	s.clearSlots(i)
 }
 
 // daemons places a pod of a DaemonSet on each node that accepts it and does not have one.
@@ -52,7 +52,7 @@ func (s *state) daemons(i int) {
 			s.jobs[i].missing++
 		}
 	}
-	clearSlots(s, i)
+	s.clearSlots(i)
 }
 
 // find fills s.found with feasible nodes for workload i, up to the sample size, and reports whether it found

@@ -112,7 +112,7 @@ func newState(f *fleet, works []*work) *state {
 				s.put(i, n, int32(w.Running[name]))
 			}
 		}
-		clearSlots(s, i)
+		s.clearSlots(i)
 	}
 	return s
 }
@@ -152,7 +152,7 @@ func (s *state) on(i int, n int32) int32 {
 }
 
 // clearSlots ends the work on workload i: it zeroes slot for the next workload.
-func clearSlots(s *state, i int) {
+func (s *state) clearSlots(i int) {
 	for _, n := range s.jobs[i].nodes {
 		s.slot[n] = 0
 	}

@@ -17,7 +17,7 @@ func (s *state) why(i int) (Shortage, string) {
 	var most Resources        // the largest free amounts on nodes below their maximum number of pods
 	var cpuAt, memoryAt int32 // the nodes with those amounts
 	s.open(i)
-	defer clearSlots(s, i)
+	defer s.clearSlots(i)
 	for _, n := range s.order {
 		if !s.admitted(w, n) || w.DaemonSet && s.on(i, n) > 0 {
 			continue

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -22,7 +21,7 @@ const leaseRenewal = 5 * time.Second
 func (d Drain) awaitControllers(ctx context.Context, w resource.Env, node string) error {
 	err := wait.For(ctx, wait.Condition{
 		What: "a kube-controller-manager to work", Limit: min(max(d.Limit, leaseRenewal), controllersLimit), Obstacle: w.NoWrites,
-		Check: cluster.WithAPI(w.Cluster, (&kube.ControllerManager{Node: node}).Works),
+		Check: w.Cluster.WithAPI((&kube.ControllerManager{Node: node}).Works),
 	}, w.Waiting)
 	if err != nil {
 		return fmt.Errorf("%w; see `drover status`. --disable-eviction deletes the pods without it, and requests may fail", err)

@@ -74,7 +74,7 @@ func (d Drain) drainMembers(ctx context.Context, w resource.Env, node string) er
 	var members *balancing.Members
 	err = wait.For(ctx, wait.Condition{
 		What: "the BIG-IPs to send no new connections to " + node, Limit: min(d.Limit, membersLimit), Every: 2 * time.Second,
-		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
+		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
 			if state, err := api.NodeState(ctx, node); err != nil || !d.awaitsMembers(state) {
 				return err
 			}

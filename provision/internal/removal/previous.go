@@ -30,7 +30,7 @@ func FormerGone(previous cluster.Machine) []plan.ID {
 
 // HasNode reports whether the Node with the name of a previous machine is still that machine's.
 func HasNode(ctx context.Context, access *cluster.Client, previous cluster.Machine) (bool, error) {
-	state, err := cluster.NodeState(ctx, access, previous.Name)
+	state, err := access.NodeState(ctx, previous.Name)
 	return err == nil && previous.Owns(state), err
 }
 

@@ -280,7 +280,7 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: n.deletionID(), Needs: needs, Want: nil,
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			state, err := cluster.NodeState(ctx, seen.Cluster, name)
+			state, err := seen.Cluster.NodeState(ctx, name)
 			if err != nil {
 				return nil, err
 			}
@@ -316,7 +316,7 @@ func NodeDeleted(n Node, needs ...plan.ID) resource.Step {
 			return wait.For(ctx, wait.Condition{
 				What: "Node " + name + " and its pods to be gone", Limit: 2 * time.Minute, Every: 300 * time.Millisecond, Obstacle: w.NoWrites,
 				Check: func(ctx context.Context) error {
-					state, err := cluster.NodeState(ctx, w.Cluster, name)
+					state, err := w.Cluster.NodeState(ctx, name)
 					if err != nil {
 						return err
 					}
@@ -340,7 +340,7 @@ func requireNodeDown(ctx context.Context, w resource.Env, n Node) error {
 	if n.Reached {
 		return nil
 	}
-	state, err := cluster.NodeState(ctx, w.Cluster, n.Name)
+	state, err := w.Cluster.NodeState(ctx, n.Name)
 	switch {
 	case err != nil || !n.isNode(state) || !state.KubeletAlive:
 	case !n.Replaced:

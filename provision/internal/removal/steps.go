@@ -62,7 +62,7 @@ func Cordon(node string, yes bool, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: id("cordon", node), Needs: needs, Want: plan.State{"schedulable": words[yes]},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			state, err := cluster.NodeState(ctx, seen.Cluster, node)
+			state, err := seen.Cluster.NodeState(ctx, node)
 			if err != nil {
 				return nil, err
 			}
@@ -105,7 +105,7 @@ func Exclude(node string, blind bool, needs ...plan.ID) resource.Step {
 	return resource.Step{
 		ID: id("exclude", node), Needs: needs, Want: plan.State{"announces services": "no"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			state, err := cluster.NodeState(ctx, seen.Cluster, node)
+			state, err := seen.Cluster.NodeState(ctx, node)
 			if err != nil {
 				return nil, err
 			}
@@ -257,7 +257,7 @@ func (d Drain) perform(ctx context.Context, w resource.Env, node string, life fu
 	}
 	err = wait.For(ctx, wait.Condition{
 		What: "the pods on " + node + " to go", Limit: d.Limit, Every: time.Second, Obstacle: w.NoWrites,
-		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
+		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
 			err = api.Drain(ctx, node, how)
 			if held := (*kube.DrainBlockedError)(nil); errors.As(err, &held) {
 				return wait.Permanent(err)
@@ -274,7 +274,7 @@ func (d Drain) perform(ctx context.Context, w resource.Env, node string, life fu
 	}
 	return wait.For(ctx, wait.Condition{
 		What: "the pods that were moved off " + node + " to be ready elsewhere", Limit: d.Limit, Every: time.Second, Obstacle: w.NoWrites,
-		Check: cluster.WithAPI(w.Cluster, func(ctx context.Context, api *kube.Client) error {
+		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
 			return api.ReplicasRestored(ctx, before)
 		}),
 	}, w.Waiting)

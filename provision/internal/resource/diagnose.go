@@ -7,7 +7,6 @@ import (
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/evidence"
 )
 
@@ -44,7 +43,7 @@ func knownCause(ctx context.Context, w Env, master string, cause evidence.EtcdCa
 	}
 	fix := "another start does not help; `drover status` names the commands that do"
 	if s, err := w.Cluster.EtcdStatus(ctx); err == nil && s.Quorum().Has() && cause != evidence.EtcdDiffers {
-		if others := cluster.CompareEtcd(ctx, w.Cluster, s); !others.Differs() && others.Err == nil {
+		if others := w.Cluster.CompareEtcd(ctx, s); !others.Differs() && others.Err == nil {
 			fix = evidence.RejoinFix(master)
 		}
 	}

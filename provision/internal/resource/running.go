@@ -19,7 +19,7 @@ const rulesGone = "its rules are gone from the kernel"
 
 // Flaw returns what is wrong with an active unit that a restart mends, such as "it runs /usr/bin/kubelet", or "".
 // A restart does not help while a drop-in replaces the unit's command.
-func Flaw(u Unit, snap facts.Snapshot) string {
+func (u Unit) Flaw(snap facts.Snapshot) string {
 	switch r := snap.Running; {
 	case r.Foreign.Overrides(u.Name):
 	case r.Programs[u.Name] != "":
@@ -32,7 +32,7 @@ func Flaw(u Unit, snap facts.Snapshot) string {
 
 // awaitProxyRules waits for the rules of a kube-proxy that was restarted because they were gone. Observe cannot
 // verify that, as it expects no rules of a process that has just started.
-func awaitProxyRules(ctx context.Context, w Env, u Unit, c plan.Change) error {
+func (u Unit) awaitProxyRules(ctx context.Context, w Env, c plan.Change) error {
 	if !strings.HasSuffix(c.Before["active"], rulesGone) {
 		return nil
 	}

@@ -132,8 +132,8 @@ func (u Unit) Observe(_ context.Context, seen Observation) (plan.State, error) {
 		s["active"] = active + ", but with a proxy that is no longer configured"
 	case (rollback{u}).unfinished(snap, s["inputs"]):
 		s["active"] = active + ", but its upgrade is unfinished"
-	case Flaw(u, snap) != "":
-		s["active"] = active + ", but " + Flaw(u, snap)
+	case u.Flaw(snap) != "":
+		s["active"] = active + ", but " + u.Flaw(snap)
 	}
 	if s["inputs"] == "" || strings.HasPrefix(s["inputs"], begunPrefix) {
 		s["inputs"] = "unknown"
@@ -200,7 +200,7 @@ func (e *DisruptionError) Unwrap() error { return e.Err }
 func (u Unit) Apply(ctx context.Context, w Env, c plan.Change) error {
 	err := u.start(ctx, w, c)
 	if err == nil {
-		return awaitProxyRules(ctx, w, u, c)
+		return u.awaitProxyRules(ctx, w, c)
 	}
 	if !u.mayGoBack(c.Action) || errors.As(err, new(*DisruptionError)) {
 		return err

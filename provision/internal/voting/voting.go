@@ -49,7 +49,7 @@ func take(ctx context.Context, access *cluster.Client, reached func(string) (hos
 	if err != nil {
 		return snapshot.Taken{}, err
 	}
-	members := cluster.CompareEtcd(ctx, access, s)
+	members := access.CompareEtcd(ctx, s)
 	staying := voters(s, but)
 	if !members.Confirms(staying) {
 		return snapshot.Taken{}, diag.WithFix(errors.New(members.String()), "do what `drover status` says; if all is well, run this command again")

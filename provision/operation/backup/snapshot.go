@@ -150,7 +150,7 @@ func (m *masters) compare(ctx context.Context, access *cluster.Client, usable []
 	if err != nil {
 		return etcd.Agreement{Err: err}
 	}
-	a := cluster.CompareEtcd(ctx, access, status)
+	a := access.CompareEtcd(ctx, status)
 	for _, master := range usable { // a member that has found a difference itself does not start
 		if slices.Contains(a.Skipped, master.Name()) && evidence.Etcd(ctx, master) == evidence.EtcdDiffers {
 			a = a.Apart(master.Name())

@@ -146,7 +146,7 @@ func (o planner) Plan(in operation.Input) (*operation.Proposal, error) {
 	r.warn()
 
 	begun := r.begun()
-	begun.Needs = saveDropped(r)
+	begun.Needs = r.saveDropped()
 	fenced, err := r.fence(begun.ID)
 	if err != nil {
 		return r.p, err

@@ -26,7 +26,7 @@ func (r *recovering) isDone() bool {
 	latest := r.seen.Latest
 	other := func(name string) bool { _, lost := latest.Lost[name]; return !lost }
 	return latest.Number > 0 && !latest.Unfinished && latest.From == r.source() && !slices.ContainsFunc(r.Lost, other) &&
-		(r.Survivor == "" || r.Survivor == latest.Survivor) && r.hasQuorum() && !dropsSide(r)
+		(r.Survivor == "" || r.Survivor == latest.Survivor) && r.hasQuorum() && !r.dropsSide()
 }
 
 // check finds the survivor, and returns the first reason not to recover.
@@ -62,7 +62,7 @@ func (r *recovering) check() error {
 // checkLost refuses unless the quorum is gone or members differ, and all masters that were not reached are named
 // and silent.
 func (r *recovering) checkLost() error {
-	if r.hasQuorum() && !dropsSide(r) {
+	if r.hasQuorum() && !r.dropsSide() {
 		return diag.WithFix(fmt.Errorf("etcd has its quorum (%s), so there is nothing to recover", r.etcd.Status.Quorum()),
 			"`drover node remove NAME --unreachable` removes a master that is gone, and `drover node replace NAME` replaces it")
 	}
@@ -101,7 +101,7 @@ func (r *recovering) findSurvivor() (string, error) {
 	if r.goesOn {
 		return r.seen.Latest.Survivor, nil
 	}
-	if dropsSide(r) {
+	if r.dropsSide() {
 		return r.Survivor, checkSide(r.etcd.Agreement, r.Survivor)
 	}
 	status, left := r.etcd.Status, r.withData()

@@ -16,7 +16,7 @@ import (
 // This file has the recovery of an etcd whose members hold different data. It may have its quorum.
 
 // dropsSide reports whether members differ, and the recovery has not begun.
-func dropsSide(r *recovering) bool { return !r.goesOn && r.etcd.Agreement.Differs() }
+func (r *recovering) dropsSide() bool { return !r.goesOn && r.etcd.Agreement.Differs() }
 
 // checkSide refuses unless the operator has chosen a member whose data were compared.
 func checkSide(a etcd.Agreement, survivor string) error {
@@ -31,8 +31,8 @@ func checkSide(a etcd.Agreement, survivor string) error {
 }
 
 // dropped returns the masters that have data, and are not known to have the survivor's.
-func dropped(r *recovering) []string {
-	if !dropsSide(r) {
+func (r *recovering) dropped() []string {
+	if !r.dropsSide() {
 		return nil
 	}
 	e := r.etcd
@@ -42,8 +42,8 @@ func dropped(r *recovering) []string {
 }
 
 // saveDropped adds the steps that save the dropped data where a reset leaves them, and returns their IDs.
-func saveDropped(r *recovering) (ids []plan.ID) {
-	for _, name := range dropped(r) {
+func (r *recovering) saveDropped() (ids []plan.ID) {
+	for _, name := range r.dropped() {
 		serves := slices.ContainsFunc(r.etcd.Agreement.Sides, func(s etcd.Side) bool {
 			return s.Serves && slices.Contains(s.Members, name)
 		})

@@ -21,9 +21,9 @@ const mostNamed = 10
 
 // warn says what is lost, and what the operator has to do by hand.
 func (r *recovering) warn() {
-	if dropsSide(r) {
+	if r.dropsSide() {
 		r.warnf("%s. The cluster loses what only %s had, such as pods: those data are saved in %s there",
-			r.etcd.Agreement, strings.Join(dropped(r), ", "), snapshot.DroppedDir)
+			r.etcd.Agreement, strings.Join(r.dropped(), ", "), snapshot.DroppedDir)
 	}
 	if r.From == nil {
 		r.warnf("%s becomes the only member of etcd. Writes that had not reached it are lost, also if they were acknowledged: "+

@@ -14,7 +14,6 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/access"
-	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/kube"
@@ -48,7 +47,7 @@ func (s *stage) once(name, outcome string, do func(context.Context, resource.Env
 
 // await repeats check, with a client of a ready API server, until it returns nil.
 func await(ctx context.Context, w resource.Env, what string, limit time.Duration, check func(context.Context, *kube.Client) error) error {
-	return wait.For(ctx, wait.Condition{What: what, Limit: limit, Every: 2 * time.Second, Obstacle: w.NoWrites, Check: cluster.WithAPI(w.Cluster, check)}, w.Waiting)
+	return wait.For(ctx, wait.Condition{What: what, Limit: limit, Every: 2 * time.Second, Obstacle: w.NoWrites, Check: w.Cluster.WithAPI(check)}, w.Waiting)
 }
 
 func (s *stage) restartPods(r *kube.Restart, count int) {

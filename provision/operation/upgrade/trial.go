@@ -79,7 +79,7 @@ func (u *upgrading) trial(move versions.Move) (steps []resource.Resource, _ erro
 		return nil, err
 	}
 	// Once programs are switched, the objects have been looked for. An upgrade itself may have stopped the API.
-	objects := move.Component == versions.Kubernetes && !u.step.Begun && (u.in.Observed.API.NodesErr == nil || !interrupted(u.in))
+	objects := move.Component == versions.Kubernetes && !u.step.Begun && (u.in.Observed.API.NodesErr == nil || !u.interrupted())
 	id := plan.NewID(master, "trial", move.Component+"-"+move.To)
 	step := resource.Once(id, nil, plan.State{"takes all settings": "yes"}, needs, func(ctx context.Context, w resource.Env) error {
 		problems, err := try(ctx, w, master, trial.Trial{Version: move.To, Dir: resource.OptDir, Uses: uses}, objects)

@@ -205,7 +205,7 @@ func (u *upgrading) checkPreconditions() error {
 			return fmt.Errorf("%s is not part of the cluster yet: run `drover apply` first, then upgrade", h.Name)
 		}
 	}
-	if interrupted(in) {
+	if u.interrupted() {
 		return nil // skip the etcd check: that master is repaired before any other etcd member is stopped
 	}
 	// A member that was switched back after its data had taken the new format only runs again with the new version.
@@ -228,9 +228,9 @@ func (u *upgrading) checkPreconditions() error {
 }
 
 // interrupted reports whether an earlier run has switched a program on a master, and has not seen it run.
-func interrupted(in operation.Input) bool {
-	return slices.ContainsFunc(in.Cluster.KubeMasters, func(m inventory.Host) bool {
-		return versions.Interrupted(in.Cluster, in.Observed.Probes[m.Name])
+func (u *upgrading) interrupted() bool {
+	return slices.ContainsFunc(u.in.Cluster.KubeMasters, func(m inventory.Host) bool {
+		return versions.Interrupted(u.in.Cluster, u.in.Observed.Probes[m.Name])
 	})
 }
 

@@ -158,7 +158,7 @@ func (u *upgrading) checkDrains(waves [][]string) error {
 	if len(waves) == 0 {
 		return nil
 	}
-	if u.pods.Err != nil && interrupted(u.in) {
+	if u.pods.Err != nil && u.interrupted() {
 		return nil // the upgrade itself has stopped the API. Each drain checks its pods again.
 	}
 	if u.pods.Err != nil {
@@ -190,7 +190,7 @@ func (u *upgrading) checkDrains(waves [][]string) error {
 func cordon(node string, needs []plan.ID) resource.Step {
 	s := removal.Cordon(node, true, needs...)
 	s.ReadState = func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-		state, err := cluster.NodeState(ctx, seen.Cluster, node)
+		state, err := seen.Cluster.NodeState(ctx, node)
 		return plan.State{"schedulable": map[bool]string{true: "no", false: "yes"}[state.Cordoned]}, err
 	}
 	s.Perform = func(ctx context.Context, w resource.Env, _ plan.Change) error {
@@ -218,7 +218,7 @@ func uncordon(node string, done []plan.ID) resource.Step {
 	return resource.Step{
 		ID: plan.NewID(plan.ClusterHost, "uncordon", node), Again: done, Want: plan.State{key: "no"}, OnlyWaits: true,
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			state, err := cluster.NodeState(ctx, seen.Cluster, node)
+			state, err := seen.Cluster.NodeState(ctx, node)
 			return plan.State{key: map[bool]string{true: "yes", false: "no"}[state.CordonedFor == kube.Upgrade]}, err
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
@@ -245,5 +245,5 @@ func uncordon(node string, done []plan.ID) resource.Step {
 
 // persist calls do until it succeeds. The API servers have just been restarted, and one may still send clients away.
 func persist(ctx context.Context, w resource.Env, what string, do func(context.Context, *kube.Client) error) error {
-	return wait.For(ctx, wait.Condition{What: what, Limit: readyLimit, Obstacle: w.NoWrites, Check: cluster.WithAPI(w.Cluster, do)}, w.Waiting)
+	return wait.For(ctx, wait.Condition{What: what, Limit: readyLimit, Obstacle: w.NoWrites, Check: w.Cluster.WithAPI(do)}, w.Waiting)
 }

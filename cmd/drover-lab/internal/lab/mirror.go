@@ -108,9 +108,9 @@ func (l Labs) ShowProgress(e components.Event) {
 }
 
 // imagesCached reports whether the cache has the images of a lab's machines.
-func imagesCached(cache string, lab topology.Lab) (bool, error) {
+func (l Labs) imagesCached(lab topology.Lab) (bool, error) {
 	for _, kind := range imageKinds(lab) {
-		if cached, err := image.Cached(cache, kind); err != nil || !cached {
+		if cached, err := image.Cached(l.Cache, kind); err != nil || !cached {
 			return false, err
 		}
 	}

@@ -122,7 +122,7 @@ func (l Labs) prepareThisMachine(ctx context.Context, lab topology.Lab, o *UpOpt
 	if err := l.install(ctx, wanted); err != nil {
 		return err
 	}
-	images, err := imagesCached(l.Cache, lab)
+	images, err := l.imagesCached(lab)
 	if err != nil {
 		return err
 	}
