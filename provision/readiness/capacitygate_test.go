@@ -57,7 +57,7 @@ func gated(nodes, members int, change func(*inventory.Cluster), o operation.Oper
 			s.State.Phase = identity.Existing
 			s.State.Members = append(s.State.Members, cluster.Machine{Name: name})
 		}
-		s.State.Probes[name] = facts.Snapshot{Hardware: facts.Hardware{CPUs: 4, Memory: 16 << 30}}
+		s.State.Probes[name] = facts.Snapshot{CPUs: 4, Memory: 16 << 30}
 		seen[name] = Facts{CPUs: 4, Memory: 16 << 30}
 	}
 	s.pods = func(context.Context) observed.Pods { return observed.Pods{Err: cluster.ErrNoCluster} } // it does not answer

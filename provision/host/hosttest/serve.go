@@ -68,35 +68,25 @@ type Server struct {
 	host *Host
 	conf Config
 
-	mu sync.Mutex
-	activity
-	begun map[string]int // operation number of each command, by the unique marker that the client sent
-	tries []string       // the passwords that sudo has read
-	outage
-	turns atomic.Int64 // network round trips
-}
-
-// activity tracks the connections of a server. Server.mu guards it.
-type activity struct {
+	mu    sync.Mutex
 	conns map[*slowConn]bool // the open connections
 	count int                // all connections so far
 	busy  int                // connections and sessions that are being served
 	idle  *sync.Cond         // signaled when one of them ends
-}
-
-// outage holds the delays and connection failures that a test has injected. Server.mu guards it.
-type outage struct {
-	pace time.Duration // how long an SFTP write takes
+	begun map[string]int     // operation number of each command, by the unique marker that the client sent
+	tries []string           // the passwords that sudo has read
+	pace  time.Duration      // how long an SFTP write takes
 	// vanished makes the server close all new connections.
 	vanished bool
-	refuses  int    // connections that are yet to be refused
-	refusal  string // sent before a refused connection is closed
+	refuses  int          // connections that are yet to be refused
+	refusal  string       // sent before a refused connection is closed
+	turns    atomic.Int64 // network round trips
 }
 
 // Serve puts a machine behind a real SSH server until the test ends.
 func Serve(tb testing.TB, h *Host, conf Config) *Server {
 	tb.Helper()
-	s := &Server{tb: tb, host: h, conf: conf, activity: activity{conns: map[*slowConn]bool{}}, begun: map[string]int{}}
+	s := &Server{tb: tb, host: h, conf: conf, conns: map[*slowConn]bool{}, begun: map[string]int{}}
 	s.idle = sync.NewCond(&s.mu)
 	if err := s.prepare(); err != nil {
 		tb.Fatalf("hosttest: %v", err)

@@ -41,7 +41,7 @@ func testPeering() Peering {
 		sessions = append(sessions, Session{Peer: host(n), State: Established})
 	}
 	return Peering{
-		Pruning: Pruning{Known: known}, live: liveState{sessions: sessions},
+		Known: known, live: liveState{sessions: sessions},
 		Cluster: "prod1", BigIP: "f5-a", RouterID: addr("10.90.0.5"), LocalAS: 64512, ClusterAS: 64512,
 		PodCIDR: prefix("10.100.0.0/16"), ServiceCIDR: prefix("10.101.0.0/16"), BlockSize: 26,
 		Neighbors: []Neighbor{

@@ -25,16 +25,11 @@ type Peering struct {
 	// UID distinguishes clusters with the same name. It is written into the description of the peer-group. It is
 	// empty if it is unknown, or if the group must not be marked as this cluster's.
 	UID string
-	Pruning
-	live liveState
-}
-
-// Pruning controls the removal of a BIG-IP's neighbors that are not in Peering.Neighbors.
-type Pruning struct {
 	// Known lists further addresses that belong to the cluster, such as those of hosts that are being removed.
 	Known []netip.Addr
 	// Keep means that no neighbor is removed, because the members of the cluster could not be read.
 	Keep bool
+	live liveState
 }
 
 // liveState is what the BIG-IP has reported; see WithLiveState.

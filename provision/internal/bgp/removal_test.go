@@ -49,7 +49,7 @@ func TestRemoval(t *testing.T) {
 		// The AS number on the BIG-IP is used, not that of the inventory.
 		got, err := bgp.Removal(c.text, bgp.Peering{Cluster: "one", LocalAS: 1, UID: c.uid,
 			PodCIDR: netip.MustParsePrefix("10.100.0.0/16"), ServiceCIDR: netip.MustParsePrefix("10.101.0.0/16"), BlockSize: 26,
-			Pruning: bgp.Pruning{Known: []netip.Addr{netip.MustParseAddr("10.90.0.11"), netip.MustParseAddr("10.90.0.21")}}})
+			Known: []netip.Addr{netip.MustParseAddr("10.90.0.11"), netip.MustParseAddr("10.90.0.21")}})
 		if d := cmp.Diff(c.want, got); d != "" || (err != nil) != c.left {
 			t.Errorf("%s: %v (-want +got):\n%s", name, err, d)
 		}

@@ -18,9 +18,9 @@ func hosts(names ...string) []draft.Host {
 	for i, n := range names {
 		a := netip.AddrFrom4([4]byte{10, 20, 0, byte(11 + i)})
 		all = append(all, draft.Host{Given: n, Address: a, Port: 22, Facts: survey.Facts{
-			System:  survey.System{Hostname: fmt.Sprintf("Machine%d.example.net", i)},
-			Access:  survey.Access{Login: "root"},
-			Network: survey.Network{Interfaces: []survey.Interface{{Name: "eth0", MTU: 1500, Addresses: []netip.Prefix{netip.PrefixFrom(a, 24)}}}},
+			Hostname:   fmt.Sprintf("Machine%d.example.net", i),
+			Login:      "root",
+			Interfaces: []survey.Interface{{Name: "eth0", MTU: 1500, Addresses: []netip.Prefix{netip.PrefixFrom(a, 24)}}},
 		}})
 	}
 	return all

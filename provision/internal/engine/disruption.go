@@ -9,11 +9,11 @@ import (
 
 // disrupts reports whether a change affects a resource that is in service. Creating a resource does not, and
 // neither does plan.Look, the action for a resource that could not be observed during planning.
-func (sc *schedule) disrupts(c plan.Change) bool {
+func (r *run) disrupts(c plan.Change) bool {
 	if c.Action == plan.Create || c.Action == plan.Look {
 		return false
 	}
-	disruptable, ok := sc.Resources[c.ID].(resource.Disruptable)
+	disruptable, ok := r.Resources[c.ID].(resource.Disruptable)
 	return !ok || !disruptable.OutOfService(c.Before)
 }
 

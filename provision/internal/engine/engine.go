@@ -53,10 +53,8 @@ func (e Engine) Run(ctx context.Context, p plan.Plan) report.Report {
 	work, release := Finish(ctx, e.Grace)
 	defer release()
 	r := &run{
-		schedule: schedule{
-			Engine: e, nodes: map[plan.ID]*node{}, hostSlots: map[string]*slots{}, largeSlots: map[string]*slots{},
-			queues: map[string]*queue{}, sessions: map[string]*hostSession{},
-		},
+		Engine: e, nodes: map[plan.ID]*node{}, hostSlots: map[string]*slots{}, largeSlots: map[string]*slots{},
+		queues: map[string]*queue{}, sessions: map[string]*hostSession{},
 		ctx: ctx, work: work, running: map[plan.ID]bool{},
 		batches: map[string]*batch{}, failedHosts: map[string]error{}, haltedSerials: map[string]error{},
 	}
@@ -92,7 +90,14 @@ type node struct {
 
 // run is the state of one call of Run.
 type run struct {
-	schedule
+	Engine
+	nodes         map[plan.ID]*node
+	hostSlots     map[string]*slots
+	largeSlots    map[string]*slots       // slots for large changes, by host
+	queues        map[string]*queue       // queues of rolling changes, by Serial
+	sessions      map[string]*hostSession // by host
+	headStartOver chan struct{}           // closed when the head start is over
+
 	ctx     context.Context   // ends when the run is stopped
 	work    context.Context   // for running changes; ends after the grace period
 	batches map[string]*batch // files to write, by host
@@ -102,17 +107,6 @@ type run struct {
 	failedHosts   map[string]error // why no further changes start on a host
 	haltedSerials map[string]error // why a rollout was halted, by Serial (the rollout's name)
 	running       map[plan.ID]bool
-}
-
-// schedule is the dependency graph of a plan, with the slots and queues that limit its concurrency.
-type schedule struct {
-	Engine
-	nodes         map[plan.ID]*node
-	hostSlots     map[string]*slots
-	largeSlots    map[string]*slots       // slots for large changes, by host
-	queues        map[string]*queue       // queues of rolling changes, by Serial
-	sessions      map[string]*hostSession // by host
-	headStartOver chan struct{}           // closed when the head start is over
 }
 
 // build builds the graph of the pending changes and starts it. Resources that are already as wanted
@@ -146,9 +140,9 @@ func (r *run) build(p plan.Plan) {
 }
 
 // roots returns the changes that come after no other one.
-func (sc *schedule) roots() []*node {
+func (r *run) roots() []*node {
 	var out []*node
-	for _, n := range sc.nodes {
+	for _, n := range r.nodes {
 		if n.waitsFor.Load() == 0 {
 			out = append(out, n)
 		}
@@ -180,9 +174,9 @@ const apiChanges = 16
 
 // rank sets each change's priority: the length of the longest chain of changes that wait for it. It also counts
 // the changes that can start immediately on each host; see slots.expected.
-func (sc *schedule) rank(p plan.Plan) {
+func (r *run) rank(p plan.Plan) {
 	for _, c := range slices.Backward(p.Changes) {
-		n := sc.nodes[c.ID]
+		n := r.nodes[c.ID]
 		if n == nil {
 			continue
 		}
@@ -190,7 +184,7 @@ func (sc *schedule) rank(p plan.Plan) {
 		for _, need := range before {
 			need.rank = max(need.rank, n.rank+1)
 		}
-		if at := sc.slots(c); len(before) == 0 && len(at) == 1 && n.turn == nil && !sc.waitsForHeadStart(n) {
+		if at := r.slots(c); len(before) == 0 && len(at) == 1 && n.turn == nil && !r.waitsForHeadStart(n) {
 			at[0].expected++
 		}
 	}
@@ -282,15 +276,15 @@ func notDone(need *node) error {
 // slots returns the per-host semaphores that a change must acquire. Batched file writes and changes that only
 // wait need none. Large changes have a separate semaphore, so that they do not delay small ones. A rolling
 // change acquires its slot only once the rollout has reached its host.
-func (sc *schedule) slots(c plan.Change) []*slots {
+func (r *run) slots(c plan.Change) []*slots {
 	var out []*slots
-	_, written := sc.Resources[c.ID].(resource.FileSet)
+	_, written := r.Resources[c.ID].(resource.FileSet)
 	switch host := c.ID.Host(); {
-	case written, sc.onlyWaits(c.ID):
-	case sc.isLarge(c.ID):
-		out = append(out, sc.largeSlots[host])
+	case written, r.onlyWaits(c.ID):
+	case r.isLarge(c.ID):
+		out = append(out, r.largeSlots[host])
 	default:
-		out = append(out, sc.hostSlots[host])
+		out = append(out, r.hostSlots[host])
 	}
 	return out
 }
@@ -376,8 +370,8 @@ func (r *run) leave(c plan.Change, kind report.Kind, err error) report.Outcome {
 
 // onlyWaits reports whether a change only waits for something outside of drover, for up to a quarter
 // of an hour. Other changes must not be delayed by it, nor be affected by its failure.
-func (sc *schedule) onlyWaits(id plan.ID) bool {
-	p, ok := sc.Resources[id].(interface{ ChangesNothing() bool })
+func (r *run) onlyWaits(id plan.ID) bool {
+	p, ok := r.Resources[id].(interface{ ChangesNothing() bool })
 	return ok && p.ChangesNothing()
 }
 

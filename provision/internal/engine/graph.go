@@ -13,7 +13,7 @@ import (
 //
 // A systemd unit that has run before and is down now must be able to start in an unhealthy cluster. It therefore
 // skips its passable predecessors, and waits for their predecessors instead.
-func (sc *schedule) connect(p plan.Plan) {
+func (r *run) connect(p plan.Plan) {
 	behind := map[plan.ID]map[*node]bool{} // pending predecessors of each resource that needs no change
 	beyond := map[*node]map[*node]bool{}   // nearest non-passable predecessors of each passable change
 	// past replaces each passable change in set with its nearest non-passable predecessors.
@@ -32,13 +32,13 @@ func (sc *schedule) connect(p plan.Plan) {
 		needs, after := map[*node]bool{}, map[*node]bool{}
 		// Triggers (inputs that restart c) and Reflects (resources that c is derived from) are dependencies too.
 		for _, id := range slices.Concat(c.Needs, c.Triggers, c.Reflects) {
-			if n := sc.nodes[id]; n != nil {
+			if n := r.nodes[id]; n != nil {
 				needs[n] = true
 				continue
 			}
 			maps.Copy(after, behind[id])
 		}
-		n := sc.nodes[c.ID]
+		n := r.nodes[c.ID]
 		if n == nil { // c needs no change
 			maps.Copy(after, needs)
 			behind[c.ID] = after
@@ -48,7 +48,7 @@ func (sc *schedule) connect(p plan.Plan) {
 			beyond[n] = past(needs)
 			maps.Copy(beyond[n], past(after))
 		}
-		if sc.down(c) { // c is a unit that is down
+		if r.down(c) { // c is a unit that is down
 			after = past(after)
 			for need := range needs {
 				if passable(need.change) {

@@ -13,15 +13,15 @@ const headStart = 10 * time.Second
 
 // commonConditions returns the cluster-wide conditions that most hosts wait for, such as an API that answers. A
 // node here is a pending change in the plan's dependency graph.
-func (sc *schedule) commonConditions() []*node {
+func (r *run) commonConditions() []*node {
 	var out []*node
-	for _, n := range sc.nodes {
+	for _, n := range r.nodes {
 		if !n.change.Condition || n.change.ID.Host() != plan.ClusterHost {
 			continue
 		}
 		waiting := map[string]bool{}
 		walk([]*node{n}, func(n *node) []*node { return n.dependents }, func(n *node) { waiting[n.change.ID.Host()] = true })
-		if len(waiting) > len(sc.hostSlots)/2+1 { // hostSlots has one entry for each host with changes
+		if len(waiting) > len(r.hostSlots)/2+1 { // hostSlots has one entry for each host with changes
 			out = append(out, n)
 		}
 	}
@@ -77,18 +77,18 @@ func (r *run) giveHeadStart() {
 const largePerHost = 2
 
 // isLarge reports whether a change takes long because of the size of its data.
-func (sc *schedule) isLarge(id plan.ID) bool {
-	l, ok := sc.Resources[id].(interface{ Large() bool })
+func (r *run) isLarge(id plan.ID) bool {
+	l, ok := r.Resources[id].(interface{ Large() bool })
 	return ok && l.Large()
 }
 
 // waitsForHeadStart reports whether a change must wait until the head start is over.
-func (sc *schedule) waitsForHeadStart(n *node) bool {
-	if n.headStart || !sc.isLarge(n.change.ID) {
+func (r *run) waitsForHeadStart(n *node) bool {
+	if n.headStart || !r.isLarge(n.change.ID) {
 		return false
 	}
 	select {
-	case <-sc.headStartOver:
+	case <-r.headStartOver:
 		return false
 	default:
 		return true

@@ -19,24 +19,24 @@ type hostSession struct {
 
 // countChange adds a change to its host's session. Changes that only wait for a condition are left out, because
 // they would delay Leave.
-func (sc *schedule) countChange(id plan.ID) {
-	if id.Host() == plan.ClusterHost || sc.onlyWaits(id) {
+func (r *run) countChange(id plan.ID) {
+	if id.Host() == plan.ClusterHost || r.onlyWaits(id) {
 		return
 	}
-	v := sc.sessions[id.Host()]
+	v := r.sessions[id.Host()]
 	if v == nil {
 		v = &hostSession{entering: make(chan struct{})}
-		sc.sessions[id.Host()] = v
+		r.sessions[id.Host()] = v
 	}
 	v.remaining.Add(1)
 }
 
 // session returns the hostSession that a change belongs to, or nil.
-func (sc *schedule) session(id plan.ID) *hostSession {
-	if sc.onlyWaits(id) {
+func (r *run) session(id plan.ID) *hostSession {
+	if r.onlyWaits(id) {
 		return nil
 	}
-	return sc.sessions[id.Host()]
+	return r.sessions[id.Host()]
 }
 
 // enterHost calls Enter for the first change of a host; the host's other changes wait for the result. Stopping

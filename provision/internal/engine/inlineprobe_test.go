@@ -38,14 +38,12 @@ func TestOneCommandWritesAndLooks(t *testing.T) {
 	for _, cut := range []bool{false, true} {
 		h := quick{hosttest.New(t, "a"), cut}
 		asked := 0
-		r := &run{work: t.Context(), schedule: schedule{
-			Engine: Engine{
-				Env:         resource.Env{Hosts: map[string]host.Writer{"a": h}},
-				ProbeScript: func(_ string, scope facts.Scope) string { return scope.Script() },
-				Look: func(context.Context, string, facts.Scope) (facts.Snapshot, error) {
-					asked++
-					return facts.Snapshot{}, nil
-				},
+		r := &run{work: t.Context(), Engine: Engine{
+			Env:         resource.Env{Hosts: map[string]host.Writer{"a": h}},
+			ProbeScript: func(_ string, scope facts.Scope) string { return scope.Script() },
+			Look: func(context.Context, string, facts.Scope) (facts.Snapshot, error) {
+				asked++
+				return facts.Snapshot{}, nil
 			},
 		}}
 		all := due(t, resource.File{Host: "a", Path: filepath.Join(t.TempDir(), "f"), Content: []byte("x"), Mode: 0o644, Owner: owner(t)})

@@ -37,51 +37,51 @@ type queue struct {
 const minParallel = 4
 
 // buildQueues assigns turns to the rolling changes and to the files that only they read.
-func (sc *schedule) buildQueues(p plan.Plan) {
+func (r *run) buildQueues(p plan.Plan) {
 	readers := map[*node]int{} // for each changed input, such as a file: how many pending changes read it
-	for _, n := range sc.nodes {
+	for _, n := range r.nodes {
 		for _, id := range n.change.Triggers {
-			if input := sc.nodes[id]; input != nil {
+			if input := r.nodes[id]; input != nil {
 				readers[input]++
 			}
 		}
 	}
 	for _, c := range p.Pending() {
-		n := sc.nodes[c.ID]
+		n := r.nodes[c.ID]
 		if c.Serial == "" {
 			continue
 		}
-		l := sc.queues[c.Serial]
+		l := r.queues[c.Serial]
 		if l == nil {
 			l = &queue{slots: slots{free: 1}, maxSlots: 1, trialsDone: make(chan struct{})}
-			sc.queues[c.Serial] = l
+			r.queues[c.Serial] = l
 		}
-		wide := resource.RampsUp(sc.Resources[c.ID]) // several hosts may change at once after the first success
+		wide := resource.RampsUp(r.Resources[c.ID]) // several hosts may change at once after the first success
 		if wide {
-			l.maxSlots = max(minParallel, len(sc.Env.Hosts)/10)
+			l.maxSlots = max(minParallel, len(r.Env.Hosts)/10)
 		}
-		due := sc.pendingInputs(n)
-		if wide && sc.down(c) { // the unit is already down, so it needs no turn
-			if len(due)+len(n.needs)+len(n.after) == 0 && sc.neverStarted(c) { // with dependencies, it could deadlock
+		due := r.pendingInputs(n)
+		if wide && r.down(c) { // the unit is already down, so it needs no turn
+			if len(due)+len(n.needs)+len(n.after) == 0 && r.neverStarted(c) { // with dependencies, it could deadlock
 				n.trialFor = l
 				l.trials.Add(1)
 			}
 			continue
 		}
-		if !sc.disrupts(c) {
+		if !r.disrupts(c) {
 			continue
 		}
 		n.turn = &turn{of: n}
 		for _, input := range due {
-			if sc.down(c) { // write the files now: quorum members that are down need each other to start
+			if r.down(c) { // write the files now: quorum members that are down need each other to start
 				break
 			}
-			if readers[input] == 1 && resource.InTurn(sc.Resources[c.ID], sc.Resources[input.change.ID]) {
+			if readers[input] == 1 && resource.InTurn(r.Resources[c.ID], r.Resources[input.change.ID]) {
 				input.turn = n.turn
 			}
 		}
 	}
-	for _, l := range sc.queues {
+	for _, l := range r.queues {
 		if l.trials.Load() == 0 {
 			close(l.trialsDone)
 		}
@@ -90,10 +90,10 @@ func (sc *schedule) buildQueues(p plan.Plan) {
 
 // pendingInputs returns the pending changes of a unit's inputs (its Triggers): the files, certificates and binaries
 // that it reads when it starts.
-func (sc *schedule) pendingInputs(n *node) []*node {
+func (r *run) pendingInputs(n *node) []*node {
 	var out []*node
 	for _, id := range n.change.Triggers {
-		if input := sc.nodes[id]; input != nil {
+		if input := r.nodes[id]; input != nil {
 			out = append(out, input)
 		}
 	}
@@ -101,14 +101,14 @@ func (sc *schedule) pendingInputs(n *node) []*node {
 }
 
 // down reports whether a unit is not running, even if systemd keeps restarting it.
-func (sc *schedule) down(c plan.Change) bool {
-	d, ok := sc.Resources[c.ID].(interface{ Down(before plan.State) bool })
+func (r *run) down(c plan.Change) bool {
+	d, ok := r.Resources[c.ID].(interface{ Down(before plan.State) bool })
 	return ok && c.Action != plan.Create && d.Down(c.Before)
 }
 
 // neverStarted reports whether a unit has never run with its wanted inputs.
-func (sc *schedule) neverStarted(c plan.Change) bool {
-	u, ok := sc.Resources[c.ID].(interface{ Untried(before plan.State) bool })
+func (r *run) neverStarted(c plan.Change) bool {
+	u, ok := r.Resources[c.ID].(interface{ Untried(before plan.State) bool })
 	return ok && u.Untried(c.Before)
 }
 
@@ -141,14 +141,14 @@ func (r *run) awaitTurn(t *turn) error {
 }
 
 // endTurn ends the turn of a change. After a success, more hosts may be changed at once.
-func (sc *schedule) endTurn(n *node, succeeded bool) {
+func (r *run) endTurn(n *node, succeeded bool) {
 	if l := n.trialFor; l != nil && l.trials.Add(-1) == 0 {
 		close(l.trialsDone)
 	}
 	if !n.isRolling() || !n.turn.active {
 		return
 	}
-	l := sc.queues[n.change.Serial]
+	l := r.queues[n.change.Serial]
 	l.release()
 	if succeeded {
 		l.grow(l.maxSlots)

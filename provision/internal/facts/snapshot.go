@@ -17,7 +17,9 @@ type Snapshot struct {
 	Address netip.Addr
 	// Scope is what the probe read. It is nil for a BIG-IP, and for output that was parsed by Read.
 	Scope *Scope
-	Hardware
+	// CPUs is the number of processors and Memory is in bytes. They are 0 if unknown.
+	CPUs   int
+	Memory int64
 	// Files are the regular files and links in the probed directories and paths, by path.
 	Files map[string]File
 	Dirs  map[string]File
@@ -34,12 +36,6 @@ type Snapshot struct {
 	Running Running
 	// Service tells how a BIG-IP's connections to a service address went. It is zero if none were tried.
 	Service Connections
-}
-
-// Hardware is the number of a host's processors, and its memory in bytes. They are 0 if unknown.
-type Hardware struct {
-	CPUs   int
-	Memory int64
 }
 
 // File has the properties of a file.

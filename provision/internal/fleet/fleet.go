@@ -43,15 +43,15 @@ type Options struct {
 
 // Fleet holds the SSH connections of one drover run to its hosts and BIG-IPs. It is safe for concurrent use.
 type Fleet struct {
-	cluster *inventory.Cluster
-	opts    Options
-	agentCache
+	cluster  *inventory.Cluster
+	opts     Options
 	hostKeys *hostKeys // nil unless host keys come from PuppetDB
 
 	mu        sync.Mutex
 	conns     map[string]*connection
-	suspended map[string]*suspended // hosts that are not in conns, but reconnect on use
-	closed    ssh.Stats             // the traffic of suspended connections
+	agents    map[string]puppet.Agent // what probes have found out about Puppet agents, by host
+	suspended map[string]*suspended   // hosts that are not in conns, but reconnect on use
+	closed    ssh.Stats               // the traffic of suspended connections
 }
 
 // connection is an SSH connection with the inventory entry that it was made for.
@@ -82,7 +82,7 @@ func New(c *inventory.Cluster, o Options) *Fleet {
 		}
 	}
 	return &Fleet{
-		cluster: c, opts: o, hostKeys: newHostKeys(c, o), agentCache: agentCache{agents: map[string]puppet.Agent{}},
+		cluster: c, opts: o, hostKeys: newHostKeys(c, o), agents: map[string]puppet.Agent{},
 		conns: map[string]*connection{}, suspended: map[string]*suspended{},
 	}
 }

@@ -85,25 +85,19 @@ func (p *PuppetAgents) emit(kind report.Kind, text string) {
 	p.sink.Event(report.Event{Time: p.fleet.opts.Now(), Kind: kind, Text: text})
 }
 
-// agentCache holds what probes have found out about Puppet agents, by host.
-type agentCache struct {
-	mu     sync.Mutex
-	agents map[string]puppet.Agent
-}
-
 // agent returns what is known about a host's agent.
-func (c *agentCache) agent(name string) puppet.Agent {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.agents[name]
+func (f *Fleet) agent(name string) puppet.Agent {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.agents[name]
 }
 
 // KnowAgent records the Puppet agent that was found on a host. If the new record holds nothing but the Program
 // that is already cached, the cached record is kept, because it may have more details.
-func (c *agentCache) KnowAgent(name string, a puppet.Agent) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if a != (puppet.Agent{Program: c.agents[name].Program}) {
-		c.agents[name] = a
+func (f *Fleet) KnowAgent(name string, a puppet.Agent) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if a != (puppet.Agent{Program: f.agents[name].Program}) {
+		f.agents[name] = a
 	}
 }

@@ -28,14 +28,14 @@ func (s *state) afterLoss() Margin {
 
 // coarse reports whether a workload's pod requests more than an eighth of the CPU or memory of a
 // node that accepts it.
-func (u *usage) coarse(w *work) bool {
+func (s *state) coarse(w *work) bool {
 	const parts = 8
 	if w.DaemonSet {
 		return false
 	}
-	for _, n := range u.order {
-		l := &u.loads[n]
-		if (w.Requests.CPU*parts > l.maxCPU || w.Requests.Memory*parts > l.maxMemory) && u.admitted(w, n) {
+	for _, n := range s.order {
+		l := &s.loads[n]
+		if (w.Requests.CPU*parts > l.maxCPU || w.Requests.Memory*parts > l.maxMemory) && s.admitted(w, n) {
 			return true
 		}
 	}

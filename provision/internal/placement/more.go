@@ -25,10 +25,10 @@ func (s *state) more(i, enough int) int {
 }
 
 // roomFor returns the number of pods for which the nodes have resources, at most enough.
-func (u *usage) roomFor(w *work, enough int) (sum int) {
-	for _, n := range u.order {
-		if u.admitted(w, n) {
-			if sum += int(u.fits(w, n)); sum >= enough {
+func (s *state) roomFor(w *work, enough int) (sum int) {
+	for _, n := range s.order {
+		if s.admitted(w, n) {
+			if sum += int(s.fits(w, n)); sum >= enough {
 				return enough
 			}
 		}
@@ -38,11 +38,11 @@ func (u *usage) roomFor(w *work, enough int) (sum int) {
 
 // spreadOver returns how many more pods fit under one hard rule, whose pods per domain are counted in c. The domain
 // that can hold the fewest pods in total sets the limit: no other domain may exceed that number by more than maxSkew.
-func (u *usage) spreadOver(w *work, c *counter) (sum int) {
+func (s *state) spreadOver(w *work, c *counter) (sum int) {
 	room := make([]int64, c.values)
-	for _, n := range u.order {
-		if v := c.value[n]; v >= 0 && u.admitted(w, n) {
-			room[v] += u.fits(w, n)
+	for _, n := range s.order {
+		if v := c.value[n]; v >= 0 && s.admitted(w, n) {
+			room[v] += s.fits(w, n)
 		}
 	}
 	least := int64(math.MaxInt64)

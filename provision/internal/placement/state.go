@@ -43,20 +43,20 @@ type nodeResource struct {
 }
 
 // fits returns how many more pods of a workload the resources of a node allow.
-func (u *usage) fits(w *work, n int32) int64 {
-	pods := u.loads[n].fits(w.Requests)
-	if len(w.Extended) == 0 || u.nodes[n].Extended == nil {
+func (s *state) fits(w *work, n int32) int64 {
+	pods := s.loads[n].fits(w.Requests)
+	if len(w.Extended) == 0 || s.nodes[n].Extended == nil {
 		return pods
 	}
 	for name, amount := range w.Extended {
-		pods = min(pods, (u.nodes[n].Extended[name]-u.extended[nodeResource{n, name}])/amount)
+		pods = min(pods, (s.nodes[n].Extended[name]-s.extended[nodeResource{n, name}])/amount)
 	}
 	return max(pods, 0)
 }
 
 // holds reports whether one more pod fits. It is faster than fits.
-func (u *usage) holds(w *work, n int32) bool {
-	return u.loads[n].holds(w.Requests) && (len(w.Extended) == 0 || u.fits(w, n) > 0)
+func (s *state) holds(w *work, n int32) bool {
+	return s.loads[n].holds(w.Requests) && (len(w.Extended) == 0 || s.fits(w, n) > 0)
 }
 
 // job records on which nodes the pods of one workload were placed, and how many did not fit.
@@ -69,20 +69,15 @@ type job struct {
 
 // state is the mutable state of one scheduling simulation: which pods are on which nodes.
 type state struct {
-	usage
-	works  []*work
-	jobs   []job  // by index in works
-	start  int    // the position in order at which the next scan for nodes starts
-	random uint64 // state of the generator that breaks ties between nodes
-	scratch
-}
-
-// usage is the resources in use on the nodes, regardless of which pods use them.
-type usage struct {
 	*fleet
 	loads    []load                 // by node
 	extended map[nodeResource]int64 // requested amounts of extended resources
 	order    []int32                // the nodes in the scheduler's order
+	works    []*work
+	jobs     []job  // by index in works
+	start    int    // the position in order at which the next scan for nodes starts
+	random   uint64 // state of the generator that breaks ties between nodes
+	scratch
 }
 
 // scratch is temporary data about the workload that is being placed.
@@ -98,7 +93,7 @@ type scratch struct {
 
 // newState returns a state in which only the pods that are already running are placed.
 func newState(f *fleet, works []*work) *state {
-	s := &state{usage: usage{fleet: f, loads: make([]load, len(f.nodes))}, works: works, jobs: make([]job, len(works)), random: 88172645463325252}
+	s := &state{fleet: f, loads: make([]load, len(f.nodes)), works: works, jobs: make([]job, len(works)), random: 88172645463325252}
 	for i := range f.nodes {
 		a := f.nodes[i].Allocatable
 		s.loads[i] = load{maxCPU: a.CPU, maxMemory: a.Memory, maxPod: a.Pods}
@@ -119,7 +114,7 @@ func newState(f *fleet, works []*work) *state {
 
 // clone returns an independent copy.
 func (s *state) clone() *state {
-	c := &state{usage: usage{fleet: s.fleet, loads: slices.Clone(s.loads), order: s.order}, works: s.works, jobs: slices.Clone(s.jobs), start: s.start, random: s.random}
+	c := &state{fleet: s.fleet, loads: slices.Clone(s.loads), order: s.order, works: s.works, jobs: slices.Clone(s.jobs), start: s.start, random: s.random}
 	c.extended = maps.Clone(s.extended)
 	c.slot = make([]int32, len(s.nodes))
 	for i := range c.jobs {

@@ -68,18 +68,18 @@ func (s *state) why(i int) (Shortage, string) {
 }
 
 // whyNowhere says whether labels or taints exclude all nodes.
-func (u *usage) whyNowhere(w *work) string {
+func (s *state) whyNowhere(w *work) string {
 	selected := 0
-	for _, n := range u.order {
-		if u.selected(w, n) {
+	for _, n := range s.order {
+		if s.selected(w, n) {
 			selected++
 		}
 	}
 	switch {
-	case len(u.order) == 0:
+	case len(s.order) == 0:
 		return "there is no node"
 	case selected == 0:
-		return fmt.Sprintf("none of the %s has the labels that it selects", nodes(len(u.order)))
+		return fmt.Sprintf("none of the %s has the labels that it selects", nodes(len(s.order)))
 	}
 	return fmt.Sprintf("it tolerates the taints of none of the %s that have its labels", nodes(selected))
 }

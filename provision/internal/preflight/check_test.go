@@ -49,28 +49,22 @@ func well() *world {
 	for i, h := range w.c.Hosts() {
 		f := survey.Facts{
 			Host: h.Name, OS: survey.OS{ID: "debian", Version: "12", Name: "Debian 12"}, Kernel: "6.1.0", Arch: "x86_64",
-			System: survey.System{
-				Hostname:  h.Name,
-				MachineID: fmt.Sprint("id", i), ProductUUID: fmt.Sprint("uuid", i), BootID: fmt.Sprint("boot", i),
+			Hostname:  h.Name,
+			MachineID: fmt.Sprint("id", i), ProductUUID: fmt.Sprint("uuid", i), BootID: fmt.Sprint("boot", i),
+			Cgroup:      2,
+			Commands:    map[string]bool{},
+			Features:    map[string]survey.Answer{survey.Overlay: survey.Yes, survey.Conntrack: survey.Yes, survey.NFTables: survey.Unknown, survey.IPForward: survey.Yes},
+			NetworkSeen: true,
+			Interfaces: []survey.Interface{
+				{Name: "lo", MTU: 65536, Addresses: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}},
+				{Name: "eth0", MTU: 1500, MAC: fmt.Sprintf("52:54:00:00:00:0%d", i), Addresses: []netip.Prefix{netip.PrefixFrom(h.Address, 24), netip.MustParsePrefix("fe80::1/64")}},
 			},
-			Software: survey.Software{
-				Cgroup:   2,
-				Commands: map[string]bool{},
-				Features: map[string]survey.Answer{survey.Overlay: survey.Yes, survey.Conntrack: survey.Yes, survey.NFTables: survey.Unknown, survey.IPForward: survey.Yes},
+			Routes: []survey.Route{
+				{To: netip.MustParsePrefix("0.0.0.0/0"), Via: "10.90.0.1", Interface: "eth0"},
+				{To: netip.MustParsePrefix("10.90.0.0/24"), Interface: "eth0", Proto: "kernel"},
 			},
-			Network: survey.Network{
-				NetworkSeen: true,
-				Interfaces: []survey.Interface{
-					{Name: "lo", MTU: 65536, Addresses: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}},
-					{Name: "eth0", MTU: 1500, MAC: fmt.Sprintf("52:54:00:00:00:0%d", i), Addresses: []netip.Prefix{netip.PrefixFrom(h.Address, 24), netip.MustParsePrefix("fe80::1/64")}},
-				},
-				Routes: []survey.Route{
-					{To: netip.MustParsePrefix("0.0.0.0/0"), Via: "10.90.0.1", Interface: "eth0"},
-					{To: netip.MustParsePrefix("10.90.0.0/24"), Interface: "eth0", Proto: "kernel"},
-				},
-				Nameservers: []string{"10.0.0.53"},
-				Listeners:   []survey.Listener{{Address: netip.MustParseAddrPort("0.0.0.0:22"), PID: 1, Program: "sshd", Unit: "ssh.service"}},
-			},
+			Nameservers: []string{"10.0.0.53"},
+			Listeners:   []survey.Listener{{Address: netip.MustParseAddrPort("0.0.0.0:22"), PID: 1, Program: "sshd", Unit: "ssh.service"}},
 		}
 		for _, p := range ospackage.Of(w.c) {
 			f.Commands[p.Command] = true

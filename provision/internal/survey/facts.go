@@ -22,16 +22,6 @@ type Facts struct {
 	// Conntrack is nf_conntrack_max, or 0 if connection tracking is not loaded.
 	Conntrack int64 `json:"conntrack_max,omitempty"`
 
-	Access
-	System
-	Network
-	Storage
-	Software
-	Installation
-}
-
-// Access describes how drover logs in to the host.
-type Access struct {
 	// Login is the SSH user. Sudo reports whether commands run through sudo.
 	Login string `json:"login"`
 	Sudo  bool   `json:"sudo"`
@@ -39,10 +29,7 @@ type Access struct {
 	SudoLogs []string `json:"sudo_logs,omitempty"`
 	// SudoError is why sudo's settings could not be read.
 	SudoError string `json:"sudo_logs_unknown,omitempty"`
-}
 
-// System holds the identifiers of the host and its system-wide management.
-type System struct {
 	Hostname    string `json:"hostname"`
 	MachineID   string `json:"machine_id,omitempty"`
 	ProductUUID string `json:"product_uuid,omitempty"`
@@ -53,10 +40,7 @@ type System struct {
 
 	// Puppet is the path of the puppet program, if it is installed.
 	Puppet string `json:"puppet,omitempty"`
-}
 
-// Network describes the host's network configuration and open ports.
-type Network struct {
 	// NetworkSeen reports whether interfaces and routes could be read.
 	NetworkSeen bool        `json:"network_seen"`
 	Interfaces  []Interface `json:"interfaces"`
@@ -65,16 +49,10 @@ type Network struct {
 	Nameservers []string    `json:"nameservers"`
 	// Resolves reports for each of Scope.Names whether the host can resolve it.
 	Resolves map[string]bool `json:"resolves,omitempty"`
-}
 
-// Storage describes the file systems that drover writes to.
-type Storage struct {
 	Disks    []Disk   `json:"disks"`
 	ReadOnly []string `json:"read_only,omitempty"` // read-only directories that drover needs to write to
-}
 
-// Software describes the host's programs, kernel features and systemd units.
-type Software struct {
 	Commands     map[string]bool   `json:"commands"`        // whether each requested program is installed
 	MissingFiles []string          `json:"lacks,omitempty"` // required files (Scope.Files) that are missing
 	Features     map[string]Answer `json:"kernel_features"`
@@ -88,10 +66,7 @@ type Software struct {
 	Foreign foreign.Settings `json:"foreign,omitzero"`
 	// FlushedBy is the file of an enabled nftables.service, if it deletes all rules.
 	FlushedBy string `json:"rules_flushed_by,omitempty"`
-}
 
-// Installation describes an existing Kubernetes installation on the host.
-type Installation struct {
 	Leftovers Leftovers   `json:"left"`
 	Drover    DroverState `json:"drover"`
 	// Authorities describes the cluster's CA certificates on the host.

@@ -41,12 +41,10 @@ func parse(res host.Result, sent, received time.Time) (Facts, error) {
 		return Facts{}, err
 	}
 	p := parser{ours: map[string]bool{}, Facts: Facts{
-		Network: Network{Interfaces: []Interface{}, Routes: []Route{}, Listeners: []Listener{}, Nameservers: []string{}},
-		Storage: Storage{Disks: []Disk{}},
-		Software: Software{
-			Units:    []Unit{},
-			Commands: map[string]bool{}, Features: map[string]Answer{},
-		},
+		Interfaces: []Interface{}, Routes: []Route{}, Listeners: []Listener{}, Nameservers: []string{},
+		Disks:    []Disk{},
+		Units:    []Unit{},
+		Commands: map[string]bool{}, Features: map[string]Answer{},
 	}}
 	for _, s := range out.Sections {
 		if err := p.section(s.Name, s.Body); err != nil {

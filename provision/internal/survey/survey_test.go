@@ -146,49 +146,41 @@ func TestParse(t *testing.T) {
 	want := Facts{
 		OS: OS{"debian", "12", "Debian GNU/Linux 12 (bookworm)"}, Kernel: "6.1.0-13-amd64", Arch: "x86_64", CPUs: 4, Memory: 8 << 30, Swap: 1 << 20, Conntrack: 262144,
 		// Told at 0.9 s and 1.3 s of the 2 s, by a clock that is 10 s ahead.
-		Clock:  Clock{Offset: 10*time.Second + 100*time.Millisecond, Error: 800 * time.Millisecond},
-		Access: Access{Login: "ops", Sudo: true},
-		System: System{Hostname: "n1", MachineID: "8588d02f10df320ba3bb7d04b207c938", ProductUUID: "u-1", BootID: "7388d5a7"},
-		Network: Network{
-			NetworkSeen: true,
-			Interfaces: []Interface{
-				{Name: "lo", MTU: 65536, Addresses: []netip.Prefix{prefix("127.0.0.1/8"), prefix("::1/128")}},
-				{Name: "eth0", MTU: 1500, MAC: "ce:a2:2f:2f:9a:4c", Addresses: []netip.Prefix{prefix("10.98.0.21/24")}},
-				{Name: "ppp0", MTU: 1492, Addresses: []netip.Prefix{prefix("10.0.0.1/32")}},
-			},
-			Routes: []Route{
-				{To: prefix("0.0.0.0/0"), Via: "10.98.0.254", Interface: "eth0"},
-				{To: prefix("10.98.0.0/24"), Interface: "eth0", Proto: "kernel"},
-				{Kind: "blackhole", To: prefix("10.100.1.0/26"), Proto: "bird"},
-				{To: prefix("10.100.1.7/32"), Interface: "cali1"},
-				{To: prefix("10.5.0.0/16"), Via: "10.98.0.1", Interface: "eth0"},
-			},
-			Listeners: []Listener{
-				{Address: socket("0.0.0.0:22"), PID: 77, Program: "sshd", Exe: "/usr/sbin/sshd", Unit: "ssh.service"},
-				{Address: socket("127.0.0.1:2381"), PID: 90, Program: "two words", Exe: "/opt/drover/etcd/3/etcd", Unit: "etcd.service"},
-				{Address: socket("[::]:179"), PID: 99, Program: "bird", Pod: true},
-				{Address: socket("[::1]:10250")},
-			},
-			Nameservers: []string{"10.255.255.53", "::1"}, Resolves: map[string]bool{"mirror": true, "registry": false},
+		Clock: Clock{Offset: 10*time.Second + 100*time.Millisecond, Error: 800 * time.Millisecond},
+		Login: "ops", Sudo: true,
+		Hostname: "n1", MachineID: "8588d02f10df320ba3bb7d04b207c938", ProductUUID: "u-1", BootID: "7388d5a7",
+		NetworkSeen: true,
+		Interfaces: []Interface{
+			{Name: "lo", MTU: 65536, Addresses: []netip.Prefix{prefix("127.0.0.1/8"), prefix("::1/128")}},
+			{Name: "eth0", MTU: 1500, MAC: "ce:a2:2f:2f:9a:4c", Addresses: []netip.Prefix{prefix("10.98.0.21/24")}},
+			{Name: "ppp0", MTU: 1492, Addresses: []netip.Prefix{prefix("10.0.0.1/32")}},
 		},
-		Storage: Storage{
-			Disks: []Disk{
-				{Path: "/", Mount: "/", Source: "overlay", Type: "overlay", Size: 264212084 << 10, Free: 54608904 << 10, Inodes: 16777216, InodesFree: 15899034},
-				{Path: "/opt", Mount: "/a b", Source: "/dev/vdb", Type: "btrfs", Size: 1024, Free: 0},
-			},
-			ReadOnly: []string{"/etc"},
+		Routes: []Route{
+			{To: prefix("0.0.0.0/0"), Via: "10.98.0.254", Interface: "eth0"},
+			{To: prefix("10.98.0.0/24"), Interface: "eth0", Proto: "kernel"},
+			{Kind: "blackhole", To: prefix("10.100.1.0/26"), Proto: "bird"},
+			{To: prefix("10.100.1.7/32"), Interface: "cali1"},
+			{To: prefix("10.5.0.0/16"), Via: "10.98.0.1", Interface: "eth0"},
 		},
-		Software: Software{
-			Commands: map[string]bool{"nft": true}, MissingFiles: []string{"/usr/sbin/haproxy"}, Features: map[string]Answer{Overlay: Yes, NFTables: Unknown}, Cgroup: 2,
-			Units: []Unit{
-				{Name: "kubelet.service", Active: "active", Enabled: "enabled", Fragment: "/etc/systemd/system/kubelet.service", Ours: true},
-				{Name: "docker.service", Active: "inactive", Enabled: "disabled", Fragment: "/lib/systemd/system/docker.service"},
-			},
+		Listeners: []Listener{
+			{Address: socket("0.0.0.0:22"), PID: 77, Program: "sshd", Exe: "/usr/sbin/sshd", Unit: "ssh.service"},
+			{Address: socket("127.0.0.1:2381"), PID: 90, Program: "two words", Exe: "/opt/drover/etcd/3/etcd", Unit: "etcd.service"},
+			{Address: socket("[::]:179"), PID: 99, Program: "bird", Pod: true},
+			{Address: socket("[::1]:10250")},
 		},
-		Installation: Installation{
-			Leftovers: Leftovers{Kubernetes: []string{"pki"}, CNI: []string{"10-calico.conflist"}, EtcdData: true},
-			Drover:    DroverState{Member: true, Cluster: "one", Began: true, Etcd: true},
+		Nameservers: []string{"10.255.255.53", "::1"}, Resolves: map[string]bool{"mirror": true, "registry": false},
+		Disks: []Disk{
+			{Path: "/", Mount: "/", Source: "overlay", Type: "overlay", Size: 264212084 << 10, Free: 54608904 << 10, Inodes: 16777216, InodesFree: 15899034},
+			{Path: "/opt", Mount: "/a b", Source: "/dev/vdb", Type: "btrfs", Size: 1024, Free: 0},
 		},
+		ReadOnly: []string{"/etc"},
+		Commands: map[string]bool{"nft": true}, MissingFiles: []string{"/usr/sbin/haproxy"}, Features: map[string]Answer{Overlay: Yes, NFTables: Unknown}, Cgroup: 2,
+		Units: []Unit{
+			{Name: "kubelet.service", Active: "active", Enabled: "enabled", Fragment: "/etc/systemd/system/kubelet.service", Ours: true},
+			{Name: "docker.service", Active: "inactive", Enabled: "disabled", Fragment: "/lib/systemd/system/docker.service"},
+		},
+		Leftovers: Leftovers{Kubernetes: []string{"pki"}, CNI: []string{"10-calico.conflist"}, EtcdData: true},
+		Drover:    DroverState{Member: true, Cluster: "one", Began: true, Etcd: true},
 	}
 	if d := cmp.Diff(want, got, cmp.Comparer(func(a, b netip.Prefix) bool { return a == b }), cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })); d != "" {
 		t.Errorf("-want +got:\n%s", d)

@@ -11,16 +11,20 @@ import (
 
 // neighbor is one entry in the output of "show ip bgp neighbors json" in FRRouting (FRR).
 type neighbor struct {
-	RemoteAS    uint32 `json:"remoteAs"`
-	LocalAS     uint32 `json:"localAs"`
-	Internal    bool   `json:"nbrInternalLink"`
-	Description string `json:"nbrDesc"`
-	PeerGroup   string `json:"peerGroup"`
-	AdminDown   bool   `json:"adminShutDown"`
-	RouterID    string `json:"remoteRouterId"`
-	State       string `json:"bgpState"`
-	neighborTimers
-	Capabilities struct {
+	RemoteAS      uint32 `json:"remoteAs"`
+	LocalAS       uint32 `json:"localAs"`
+	Internal      bool   `json:"nbrInternalLink"`
+	Description   string `json:"nbrDesc"`
+	PeerGroup     string `json:"peerGroup"`
+	AdminDown     bool   `json:"adminShutDown"`
+	RouterID      string `json:"remoteRouterId"`
+	State         string `json:"bgpState"`
+	Up            string `json:"bgpTimerUpString"`
+	LastReadMsec  int64  `json:"bgpTimerLastRead"`
+	HoldMsec      int64  `json:"bgpTimerHoldTimeMsecs"`
+	KeepMsec      int64  `json:"bgpTimerKeepAliveIntervalMsecs"`
+	AdvertiseMsec int64  `json:"minBtwnAdvertisementRunsTimerMsecs"`
+	Capabilities  struct {
 		FourByteAS   string                     `json:"4byteAs"`
 		RouteRefresh string                     `json:"routeRefresh"`
 		Families     map[string]map[string]bool `json:"multiprotocolExtensions"`
@@ -45,20 +49,6 @@ type neighbor struct {
 		Sent     int    `json:"sentPrefixCounter"`
 		Max      int64  `json:"prefixAllowedMax"`
 	} `json:"addressFamilyInfo"`
-	neighborTCP
-}
-
-// neighborTimers are the timers of a BGP session.
-type neighborTimers struct {
-	Up            string `json:"bgpTimerUpString"`
-	LastReadMsec  int64  `json:"bgpTimerLastRead"`
-	HoldMsec      int64  `json:"bgpTimerHoldTimeMsecs"`
-	KeepMsec      int64  `json:"bgpTimerKeepAliveIntervalMsecs"`
-	AdvertiseMsec int64  `json:"minBtwnAdvertisementRunsTimerMsecs"`
-}
-
-// neighborTCP is the TCP connection to a neighbor, and its history.
-type neighborTCP struct {
 	Established int    `json:"connectionsEstablished"`
 	Dropped     int    `json:"connectionsDropped"`
 	ResetMsec   int64  `json:"lastResetTimerMsecs"`
