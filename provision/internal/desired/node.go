@@ -64,7 +64,7 @@ func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error
 	// runc and the CNI plugins are started for each container, so that a new version needs no
 	// restart.
 	needs = append(needs, ids(b.releases(h, b.nodeReleases, "runc", "cni-plugins"))...)
-	unit := b.add(resource.Unit{Host: h.Name, Name: manifests.ContainerdUnit, Inputs: inputs, Needs: needs, Serial: "containerd", RampUp: true, Hooks: resource.Hooks{SmokeTest: criLoads}})
+	unit := b.add(resource.Unit{Host: h.Name, Name: manifests.ContainerdUnit, Inputs: inputs, Needs: needs, Serial: "containerd", RampUp: true, SmokeTest: criLoads})
 	b.add(b.images(h, unit.ID))
 	return unit.ID, nil
 }
@@ -136,7 +136,7 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	}
 	// The kubelet's start deadline, joinLimit, includes the time that it takes to join the cluster.
 	b.add(resource.Unit{Host: h.Name, Name: manifests.KubeletUnit, Inputs: inputs, Needs: append(needs, join.ID), Deadline: joinLimit,
-		Serial: "kubelet", RampUp: true, MinUptime: minUptime, CheckDisruption: canRestartKubelet(h), Hooks: resource.Hooks{Prepare: resetPolicies(h)},
+		Serial: "kubelet", RampUp: true, MinUptime: minUptime, CheckDisruption: canRestartKubelet(h), Prepare: resetPolicies(h),
 		Ready: nodeReady(h.Name, joining, b.Upgrade && !b.interrupted(h.Name)),
 		Ports: []uint16{manifests.KubeletPort(h.Kubelet.Config), manifests.KubeletHealthPort}})
 	return nil

@@ -73,7 +73,7 @@ func TestAUnitThatRunsInVain(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(h.bin, "systemctl"), []byte("#!/bin/sh\n[ \"$1\" != is-active ] || echo activating\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	u := Unit{Host: "m1", Name: "containerd.service", Hooks: Hooks{SmokeTest: "echo it has no ears 1>&2; exit 1\n"}, Deadline: time.Second}
+	u := Unit{Host: "m1", Name: "containerd.service", SmokeTest: "echo it has no ears 1>&2; exit 1\n", Deadline: time.Second}
 	err := u.Apply(t.Context(), Env{Hosts: map[string]host.Writer{"m1": h}, Waiting: func(string) {}}, plan.Change{Action: plan.Create})
 	if err == nil || !strings.Contains(err.Error(), "it has no ears") {
 		t.Error(err)

@@ -10,12 +10,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 
-// service queries systemd for the state of a unit.
-type service struct{ name string }
-
 // active returns nil if systemd reports the unit as active.
-func (s service) active(ctx context.Context, h host.Reader) error {
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"systemctl", "is-active", s.name}})
+func (u Unit) active(ctx context.Context, h host.Reader) error {
+	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"systemctl", "is-active", u.Name}})
 	if err != nil {
 		return err
 	}
@@ -23,9 +20,9 @@ func (s service) active(ctx context.Context, h host.Reader) error {
 	case "active":
 		return nil
 	case "failed":
-		return wait.Permanent(fmt.Errorf("%s failed", s.name))
+		return wait.Permanent(fmt.Errorf("%s failed", u.Name))
 	default:
-		return fmt.Errorf("%s is %s", s.name, state)
+		return fmt.Errorf("%s is %s", u.Name, state)
 	}
 }
 
@@ -33,20 +30,20 @@ func (s service) active(ctx context.Context, h host.Reader) error {
 const maxRestarts = 3
 
 // checkUptime returns nil if the unit has run long enough without a restart.
-func (s service) checkUptime(ctx context.Context, h host.Reader, least time.Duration) error {
-	age, err := s.uptime(ctx, h)
+func (u Unit) checkUptime(ctx context.Context, h host.Reader, least time.Duration) error {
+	age, err := u.uptime(ctx, h)
 	if err == nil && age < least {
 		// The text stays the same: a wait reports each new one.
-		err = fmt.Errorf("%s has not yet been running for %s", s.name, least)
+		err = fmt.Errorf("%s has not yet been running for %s", u.Name, least)
 	}
 	return err
 }
 
 // uptime returns how long the unit's main process has been running. Too many restarts are a permanent error, which
 // makes the caller stop waiting for the unit.
-func (s service) uptime(ctx context.Context, h host.Reader) (time.Duration, error) {
+func (u Unit) uptime(ctx context.Context, h host.Reader) (time.Duration, error) {
 	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-c", `: drover-lasts
-systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; read -r up _ </proc/uptime; echo "uptime=$up"`, "drover-lasts", s.name}})
+systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; read -r up _ </proc/uptime; echo "uptime=$up"`, "drover-lasts", u.Name}})
 	if err != nil {
 		return 0, err
 	}
@@ -54,10 +51,10 @@ systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; read -
 	var uptime float64
 	kv := host.Pairs(string(res.Stdout)) // systemd prints properties in an order of its own
 	if _, err := fmt.Sscan(kv["NRestarts"]+" "+kv["ExecMainStartTimestampMonotonic"]+" "+kv["uptime"], &restarts, &started, &uptime); err != nil {
-		return 0, fmt.Errorf("cannot determine since when %s has been running: %w: %s", s.name, err, res.Stdout)
+		return 0, fmt.Errorf("cannot determine since when %s has been running: %w: %s", u.Name, err, res.Stdout)
 	}
 	if restarts >= maxRestarts {
-		return 0, wait.Permanent(fmt.Errorf("%s keeps crashing: it was started %d times", s.name, restarts+1))
+		return 0, wait.Permanent(fmt.Errorf("%s keeps crashing: it was started %d times", u.Name, restarts+1))
 	}
 	return time.Duration(uptime*float64(time.Second)) - time.Duration(started)*time.Microsecond, nil
 }

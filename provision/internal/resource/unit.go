@@ -42,7 +42,15 @@ type Unit struct {
 	// succeeds. The check can thus compare the state before and after the start. nil means no
 	// check.
 	Ready func(ctx context.Context, w Env, a plan.Action) func(context.Context) error
-	Hooks
+	// Prepare is a script that prepares the host for a start with new inputs. It may stop the unit.
+	// It must do nothing when nothing needs to be prepared.
+	Prepare string
+	// SmokeTest is a script that runs once after each start. It fails with a message if the unit runs
+	// but does not work.
+	SmokeTest string
+	// FormerFiles are the unit's files for the previous versions of its programs, where those differ. They are written
+	// if an upgrade is switched back.
+	FormerFiles []host.File
 	// RampUp means that several hosts may be changed at once after the first one succeeded.
 	RampUp bool
 	// MinUptime is how long a restarted unit must run to count as started. It must be long enough for
@@ -59,19 +67,6 @@ type Unit struct {
 type unitInputs struct {
 	digest string
 	ids    []plan.ID
-}
-
-// Hooks are what happens before and after the start of a unit.
-type Hooks struct {
-	// Prepare is a script that prepares the host for a start with new inputs. It may stop the unit.
-	// It must do nothing when nothing needs to be prepared.
-	Prepare string
-	// SmokeTest is a script that runs once after each start. It fails with a message if the unit runs
-	// but does not work.
-	SmokeTest string
-	// FormerFiles are the unit's files for the previous versions of its programs, where those differ. They are written
-	// if an upgrade is switched back.
-	FormerFiles []host.File
 }
 
 // WithDigest returns the unit with its Inputs reduced to their digest and IDs, which saves time and memory.
@@ -101,7 +96,7 @@ func (u Unit) Item() plan.Item {
 // Scope returns what must be read from the host for Observe: the unit's state, its file in StartedDir and, in an
 // upgrade, the links to the previous versions of its helpers.
 func (u Unit) Scope() facts.Scope {
-	return facts.Scope{Units: []string{u.Name}, Paths: append(rollback{u}.helperLinks(), u.startedFile())}
+	return facts.Scope{Units: []string{u.Name}, Paths: append(u.helperLinks(), u.startedFile())}
 }
 
 func (u Unit) startedFile() string { return under(StartedDir, u.Name+".drover") }
@@ -130,7 +125,7 @@ func (u Unit) Observe(_ context.Context, seen Observation) (plan.State, error) {
 		s["active"] = active + ", but its unit file has changed since"
 	case have.Proxy && u.Verb == "": // a reload does not change the environment
 		s["active"] = active + ", but with a proxy that is no longer configured"
-	case (rollback{u}).unfinished(snap, s["inputs"]):
+	case u.unfinished(snap, s["inputs"]):
 		s["active"] = active + ", but its upgrade is unfinished"
 	case u.Flaw(snap) != "":
 		s["active"] = active + ", but " + u.Flaw(snap)
@@ -205,7 +200,7 @@ func (u Unit) Apply(ctx context.Context, w Env, c plan.Change) error {
 	if !u.mayGoBack(c.Action) || errors.As(err, new(*DisruptionError)) {
 		return err
 	}
-	return rollback{u}.switchBack(ctx, w, c, err)
+	return u.switchBack(ctx, w, c, err)
 }
 
 func (u Unit) limit() time.Duration { return cmp.Or(u.Deadline, time.Minute) }
@@ -257,7 +252,7 @@ func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 	// The upgrade has worked. Delete the links to the previous versions before recording the start, so that a
 	// recorded start never leaves any.
 	if u.mayGoBack(c.Action) {
-		if err := (rollback{u}).keep(ctx, w); err != nil {
+		if err := u.keep(ctx, w); err != nil {
 			return err
 		}
 	}
@@ -336,15 +331,14 @@ func (u Unit) waitUntilUp(ctx context.Context, w Env, h host.Reader, a plan.Acti
 	if ready == nil {
 		looked = time.Time{}
 	}
-	svc := service{u.Name}
 	steady := u.minUptime(a) == 0 // true once the unit has run for its minimum uptime
 	return wait.For(ctx, wait.Condition{
 		What: u.Name + " on " + u.Host, Limit: limit, Every: 200 * time.Millisecond,
 		Check: func(ctx context.Context) error {
 			if ready == nil || time.Since(looked) >= queryInterval {
-				if err := svc.active(ctx, h); err != nil {
+				if err := u.active(ctx, h); err != nil {
 					if !steady { // a unit that keeps crashing may never be active when it is queried
-						if _, why := svc.uptime(ctx, h); why != nil {
+						if _, why := u.uptime(ctx, h); why != nil {
 							return why
 						}
 					}
@@ -358,7 +352,7 @@ func (u Unit) waitUntilUp(ctx context.Context, w Env, h host.Reader, a plan.Acti
 				}
 			}
 			if !steady {
-				if err := svc.checkUptime(ctx, h, u.minUptime(a)); err != nil {
+				if err := u.checkUptime(ctx, h, u.minUptime(a)); err != nil {
 					return err
 				}
 				steady = true

@@ -120,16 +120,13 @@ func (u Unit) mayGoBack(a plan.Action) bool {
 	return u.Upgraded && a != plan.Create && len(u.programs()) > 0
 }
 
-// rollback manages the previous versions of the programs of an upgraded unit.
-type rollback struct{ Unit }
-
 // helperLinks returns the paths of the "previous" links that the unit's helpers may have. Helpers are no inputs of
 // the unit, so only such a link shows that it has yet to run with them.
-func (r rollback) helperLinks() (paths []string) {
-	if !r.Upgraded {
+func (u Unit) helperLinks() (paths []string) {
+	if !u.Upgraded {
 		return nil
 	}
-	for _, name := range components(r.Needs) {
+	for _, name := range components(u.Needs) {
 		paths = append(paths, under(OptDir, name, "previous"))
 	}
 	return paths
@@ -137,19 +134,19 @@ func (r rollback) helperLinks() (paths []string) {
 
 // unfinished reports whether only a "previous" link shows that the unit has to be started: that of a helper, or that of its
 // own program if that was switched forth and back without a start. started is the digest of the inputs of its last start.
-func (r rollback) unfinished(snap facts.Snapshot, started string) bool {
+func (u Unit) unfinished(snap facts.Snapshot, started string) bool {
 	left := func(name string) bool { return snap.Files[under(OptDir, name, "previous")].Link != "" }
-	return r.Upgraded && (slices.ContainsFunc(components(r.Needs), left) || started == r.WithDigest().inputs.digest && slices.ContainsFunc(r.programs(), left))
+	return u.Upgraded && (slices.ContainsFunc(components(u.Needs), left) || started == u.WithDigest().inputs.digest && slices.ContainsFunc(u.programs(), left))
 }
 
 // keep makes the upgrade final: it deletes the "previous" links after the unit has run with the new versions.
-func (r rollback) keep(ctx context.Context, w Env) error {
-	h, err := w.Host(r.Host)
+func (u Unit) keep(ctx context.Context, w Env) error {
+	h, err := w.Host(u.Host)
 	if err != nil {
 		return err
 	}
 	argv := []string{"rm", "-f"}
-	for _, name := range r.programs() {
+	for _, name := range u.programs() {
 		argv = append(argv, under(OptDir, name, "previous"))
 	}
 	_, err = h.Run(ctx, host.Cmd{Argv: argv})
@@ -158,13 +155,13 @@ func (r rollback) keep(ctx context.Context, w Env) error {
 
 // switchBack switches the unit's programs back to their previous versions and starts it with them. It returns
 // why the new version does not run, and what runs now.
-func (r rollback) switchBack(ctx context.Context, w Env, c plan.Change, failed error) error {
-	h, err := w.Host(r.Host)
+func (u Unit) switchBack(ctx context.Context, w Env, c plan.Change, failed error) error {
+	h, err := w.Host(u.Host)
 	if err != nil || ctx.Err() != nil || host.Lost(failed) {
 		return failed
 	}
-	logged := r.Evidence(ctx, w) // collect the new version's logs before switching back
-	back, err := r.runPrevious(ctx, w, h, c)
+	logged := u.Evidence(ctx, w) // collect the new version's logs before switching back
+	back, err := u.runPrevious(ctx, w, h, c)
 	switch {
 	case back == "" && err == nil:
 		return failed
@@ -180,17 +177,17 @@ func (r rollback) switchBack(ctx context.Context, w Env, c plan.Change, failed e
 
 // runPrevious switches to the previous versions and waits until the unit runs with them. It returns the programs'
 // names and versions as text, or "" if there are no previous versions.
-func (r rollback) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.Change) (versions string, err error) {
+func (u Unit) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.Change) (versions string, err error) {
 	var ready func(context.Context) error
-	if r.Ready != nil {
-		ready = r.Ready(ctx, w, c.Action)
+	if u.Ready != nil {
+		ready = u.Ready(ctx, w, c.Action)
 	}
-	if len(r.FormerFiles) > 0 {
-		if err := h.WriteFiles(ctx, r.FormerFiles); err != nil {
+	if len(u.FormerFiles) > 0 {
+		if err := h.WriteFiles(ctx, u.FormerFiles); err != nil {
 			return "", err
 		}
 	}
-	res, err := h.Run(ctx, host.Script{Text: wrapScript(r.switchBackScript()), Limit: time.Minute}.Cmd())
+	res, err := h.Run(ctx, host.Script{Text: wrapScript(u.switchBackScript()), Limit: time.Minute}.Cmd())
 	var programs []string
 	for nameAndVersion := range slices.Chunk(strings.Fields(string(res.Stdout)), 2) {
 		programs = append(programs, strings.Join(nameAndVersion, " "))
@@ -199,19 +196,19 @@ func (r rollback) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.
 	if err != nil || versions == "" {
 		return versions, err
 	}
-	if err := r.waitUntilUp(ctx, w, h, c.Action, ready, r.limit()); err != nil {
+	if err := u.waitUntilUp(ctx, w, h, c.Action, ready, u.limit()); err != nil {
 		return versions, err
 	}
 	// Restore the record of the inputs that the unit was last started with, so that it matches the old versions.
 	if before := c.Before["inputs"]; strings.HasPrefix(before, "sha256:") {
-		err = h.WriteFiles(ctx, []host.File{{Path: r.startedFile(), Content: []byte(before + "\n"), FileMeta: host.FileMeta{Mode: 0o644}}})
+		err = h.WriteFiles(ctx, []host.File{{Path: u.startedFile(), Content: []byte(before + "\n"), FileMeta: host.FileMeta{Mode: 0o644}}})
 	}
 	return versions, err
 }
 
 // switchBackScript returns the script that switches to the previous versions and restarts the unit. It prints
 // them. Without a previous version it changes nothing.
-func (r rollback) switchBackScript() string {
+func (u Unit) switchBackScript() string {
 	return fmt.Sprintf(`# drover switch back
 set -eu
 back=
@@ -228,5 +225,5 @@ if [ -n "$back" ]; then
   echo $back
   systemctl restart %[3]s
 fi
-`, strings.Join(r.programs(), " "), OptDir, host.Quote(r.Name))
+`, strings.Join(u.programs(), " "), OptDir, host.Quote(u.Name))
 }
