@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -169,14 +168,4 @@ func (s Status) Err() error {
 		return nil
 	}
 	return &UnhealthyError{Quorum: q, Trouble: trouble}
-}
-
-// Healthy returns nil if the cluster is healthy, and an *UnhealthyError if it is not. Any other
-// error means that the check itself failed.
-func (c *Client) Healthy(ctx context.Context) error {
-	s, err := c.Status(ctx)
-	if err != nil {
-		return err
-	}
-	return s.Err()
 }

@@ -108,7 +108,7 @@ func names(s Status) []string {
 
 func TestStatusOfThree(t *testing.T) {
 	cl := start(t, "m1", "m2", "m3")
-	eventually(t, "the cluster to be well", cl.Healthy)
+	eventually(t, "the cluster to be well", cl.healthy)
 	s, err := cl.Status(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -135,7 +135,7 @@ func TestStatusOfThree(t *testing.T) {
 	raiseAlarm(t, cl, s.Members[0])
 	eventually(t, "the alarm to show", func(ctx context.Context) error {
 		var unhealthy *UnhealthyError
-		if err := cl.Healthy(ctx); !errors.As(err, &unhealthy) || !slices.Equal(unhealthy.Trouble, []string{"m1 raises NOSPACE"}) {
+		if err := cl.healthy(ctx); !errors.As(err, &unhealthy) || !slices.Equal(unhealthy.Trouble, []string{"m1 raises NOSPACE"}) {
 			return errors.Join(errors.New("not so"), err)
 		}
 		return nil
@@ -144,13 +144,13 @@ func TestStatusOfThree(t *testing.T) {
 	// Without a quorum, the members and their numbers are still returned.
 	cl.members[0].Stop()
 	eventually(t, "m1 to be missed", func(ctx context.Context) error {
-		return says(cl.Healthy(ctx), "2 of 3 members answer; quorum is 2: m1 does not answer")
+		return says(cl.healthy(ctx), "2 of 3 members answer; quorum is 2: m1 does not answer")
 	})
 	if err := cl.Remove(t.Context(), s.Members[1].ID); !isQuorum(err) {
 		t.Errorf("removing a live one of the last two: %v", err)
 	}
 	cl.members[1].Stop()
-	eventually(t, "the quorum to be lost", func(ctx context.Context) error { return says(cl.Healthy(ctx), "0 of 3 members answer; quorum is 2") })
+	eventually(t, "the quorum to be lost", func(ctx context.Context) error { return says(cl.healthy(ctx), "0 of 3 members answer; quorum is 2") })
 	if s, err := cl.Status(t.Context()); err != nil || s.Quorum().Has() || s.ReadErr == nil {
 		t.Errorf("%+v %v", s, err)
 	}
@@ -159,7 +159,7 @@ func TestStatusOfThree(t *testing.T) {
 		t.Errorf("added to a cluster without a quorum: %v", err)
 	}
 	cl.members[2].Stop()
-	if err := cl.Healthy(t.Context()); err == nil || errors.As(err, &unhealthy) {
+	if err := cl.healthy(t.Context()); err == nil || errors.As(err, &unhealthy) {
 		t.Errorf("no member is running, but the error is %v", err)
 	}
 }
@@ -193,7 +193,7 @@ func isQuorum(err error) bool {
 
 func TestMembersComeAndGo(t *testing.T) {
 	cl := start(t, "m1")
-	eventually(t, "m1 to be well", cl.Healthy)
+	eventually(t, "m1 to be well", cl.healthy)
 	m1 := cl.members[0]
 	m2 := cl.prepare(t, "m2")
 
@@ -208,7 +208,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	if err := cl.Promote(t.Context(), added.ID); !isQuorum(err) || !strings.HasSuffix(err.Error(), "afterwards 1 of 2 members answers; quorum is 2") {
 		t.Errorf("promoted a member that never started: %v", err)
 	}
-	if err := says(cl.Healthy(t.Context()), "1 of 1 member answers; quorum is 1: "+added.String()+" does not answer: it has not started"); err != nil {
+	if err := says(cl.healthy(t.Context()), "1 of 1 member answers; quorum is 1: "+added.String()+" does not answer: it has not started"); err != nil {
 		t.Error(err)
 	}
 
@@ -217,7 +217,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	if err := cl.Promote(t.Context(), added.ID); err != nil {
 		t.Errorf("promoting again: %v", err)
 	}
-	eventually(t, "both to be well", cl.Healthy)
+	eventually(t, "both to be well", cl.healthy)
 	s, err := cl.Status(t.Context())
 	if err != nil || s.Quorum() != (Quorum{Voters: 2, Answers: 2}) {
 		t.Fatalf("%s, %v", s.Quorum(), err)
@@ -230,7 +230,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	if err := cl.Remove(t.Context(), added.ID); err != nil {
 		t.Errorf("removing what is gone: %v", err)
 	}
-	eventually(t, "m1 to be alone and well", cl.Healthy)
+	eventually(t, "m1 to be alone and well", cl.healthy)
 	members, err := cl.Members(t.Context())
 	if err != nil || len(members) != 1 || members[0].Name != "m1" {
 		t.Fatalf("%v, %v", members, err)
@@ -244,14 +244,14 @@ func TestMembersComeAndGo(t *testing.T) {
 // members that have not started. A writer must never fail.
 func TestOneBecomesThreeAndTheFirstIsReplaced(t *testing.T) {
 	cl := start(t, "m1")
-	eventually(t, "m1 to be well", cl.Healthy)
+	eventually(t, "m1 to be well", cl.healthy)
 	m1, m2, m3 := cl.members[0], cl.prepare(t, "m2"), cl.prepare(t, "m3")
 	cl.reach(t, m1, m2, m3)
 	stop := cl.keepWriting(t)
 
 	cl.join(t, m2, m1, m2)
 	cl.join(t, m3, m1, m2, m3)
-	eventually(t, "three to be well", cl.Healthy)
+	eventually(t, "three to be well", cl.healthy)
 	s, err := cl.Status(t.Context())
 	if err != nil || s.Quorum().Voters != 3 {
 		t.Fatalf("%s, %v", s.Quorum(), err)
@@ -260,7 +260,7 @@ func TestOneBecomesThreeAndTheFirstIsReplaced(t *testing.T) {
 	// Another machine replaces the first one.
 	m1.Stop()
 	eventually(t, "m1 to be missed", func(ctx context.Context) error {
-		return says(cl.Healthy(ctx), "2 of 3 members answer; quorum is 2: m1 does not answer")
+		return says(cl.healthy(ctx), "2 of 3 members answer; quorum is 2: m1 does not answer")
 	})
 	if err := cl.Remove(t.Context(), s.Members[1].ID); !isQuorum(err) || !strings.Contains(err.Error(), "removing m2 would cost the quorum: afterwards 1 of 2 members answers; quorum is 2") {
 		t.Errorf("removing a live one while one is dead: %v", err)
@@ -283,14 +283,14 @@ func TestOneBecomesThreeAndTheFirstIsReplaced(t *testing.T) {
 			t.Errorf("%+v", m)
 		}
 	}
-	eventually(t, "all to be well", cl.Healthy)
+	eventually(t, "all to be well", cl.healthy)
 }
 
 // Three members become one. The leader is always removed first and moves the leadership before.
 // Writers do not notice, and the last member leads at the end.
 func TestThreeBecomeOne(t *testing.T) {
 	cl := start(t, "m1", "m2", "m3")
-	eventually(t, "all to be well", cl.Healthy)
+	eventually(t, "all to be well", cl.healthy)
 	stop := cl.keepWriting(t)
 	var all []uint64
 	s, err := cl.Status(t.Context())

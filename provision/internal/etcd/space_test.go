@@ -13,7 +13,7 @@ import (
 // Real members give the room of their history back while NOSPACE is raised, also the followers, and take writes again.
 func TestMembersGiveRoomBack(t *testing.T) {
 	cl, ctx := start(t, "m1", "m2", "m3"), t.Context()
-	eventually(t, "the cluster to be well", cl.Healthy)
+	eventually(t, "the cluster to be well", cl.healthy)
 	for range 8 {
 		eventually(t, "a write", func(ctx context.Context) error {
 			_, err := cl.all.Put(ctx, "large", strings.Repeat("x", 1<<20))
@@ -43,7 +43,7 @@ func TestMembersGiveRoomBack(t *testing.T) {
 		t.Errorf("a file still has the history: %+v", s.Members)
 	}
 	eventually(t, "a write", func(ctx context.Context) error { return cl.AllowWrites(ctx, s) })
-	eventually(t, "the alarm to be gone", cl.Healthy)
+	eventually(t, "the alarm to be gone", cl.healthy)
 
 	_, err := etcdserverpb.NewMaintenanceClient(cl.all.ActiveConnection()).Alarm(ctx, &etcdserverpb.AlarmRequest{
 		Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: members[0].ID, Alarm: etcdserverpb.AlarmType_CORRUPT})

@@ -14,27 +14,6 @@ import (
 	"github.com/droverctl/drover/provision/listing"
 )
 
-// PodsReady returns nil if all pods of the namespaces that have not succeeded are Ready. A
-// namespace without pods is not ready: its pods have not been created yet.
-func (c *Client) PodsReady(ctx context.Context, namespaces ...string) error {
-	var bad []string
-	for _, ns := range namespaces {
-		pods, err := c.pods(ctx, ns)
-		if err != nil {
-			return err
-		}
-		if len(pods) == 0 {
-			bad = append(bad, "namespace "+ns+" has no pod")
-		}
-		for i := range pods {
-			if why := podTrouble(&pods[i]); why != "" {
-				bad = append(bad, fmt.Sprintf("pod %s/%s %s", ns, pods[i].Name, why))
-			}
-		}
-	}
-	return notReady(bad)
-}
-
 // PodIP returns the address of a running pod.
 func (c *Client) PodIP(ctx context.Context, namespace, name string) (netip.Addr, error) {
 	p, err := c.typed.CoreV1().Pods(namespace).Get(ctx, name, metav1.GetOptions{})

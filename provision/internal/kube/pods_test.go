@@ -36,16 +36,10 @@ var (
 		State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff", Message: "no such image"}}}}}
 )
 
-func TestPodsReady(t *testing.T) {
+func TestEvidenceOfAPod(t *testing.T) {
 	c := admin(t)
 	namespace(t, c, "pods")
-	wantNotReady(t, c.PodsReady(t.Context(), "pods"), "namespace pods has no pod")
-	pod(t, c, "pods", "done", corev1.PodStatus{Phase: corev1.PodSucceeded})
-	wantNotReady(t, c.PodsReady(t.Context(), "pods"), "namespace pods has no pod")
-	pod(t, c, "pods", "well", isReady)
-	wantNotReady(t, c.PodsReady(t.Context(), "pods"))
 	p := pod(t, c, "pods", "bad", noImage)
-	wantNotReady(t, c.PodsReady(t.Context(), "pods"), "pod pods/bad is not Ready: container c ImagePullBackOff: no such image")
 
 	for i, uid := range []string{string(p.UID), "another"} {
 		e := &corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "bad." + string(rune('a'+i))}, Type: "Warning", Reason: "Failed", Message: "pull of " + uid,

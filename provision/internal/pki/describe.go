@@ -114,7 +114,7 @@ func subject(cn string, orgs []string) string {
 	return strings.Join(parts, ", ")
 }
 
-// State returns the properties of an existing certificate that drover compares with those from Wanted or WantedCA; a
+// State returns the properties of an existing certificate that drover compares with those from Wanted; a
 // difference becomes a change in the plan. It omits properties that differ between equivalent certificates, such as the
 // serial number. validity is that of a new leaf certificate in its place; see ScheduleFor.
 func State(d Description, validity time.Duration, now time.Time) plan.State {
@@ -152,12 +152,6 @@ func Wanted(l Leaf, ca Description) plan.State {
 		"usages":  joinUsages(unique(l.Usages)),
 		"issuer":  issuer(ca.CommonName, ca.KeyID),
 	}
-}
-
-// WantedCA returns the state of a CA's certificate on a host. An expiring CA is reported as a
-// problem, not as a change: see Lifetime.
-func WantedCA(ca Description) plan.State {
-	return plan.State{"subject": ca.Subject, "key": ca.KeyType, "expires": "ok", "ca": "true", "key id": ca.KeyID}
 }
 
 // expires returns "ok", or why the validity period calls for a new certificate. Any other value than "ok" differs from

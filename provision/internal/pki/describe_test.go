@@ -24,9 +24,6 @@ func TestIssuedIsWanted(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", c.Name, diff)
 		}
 	}
-	if diff := cmp.Diff(WantedCA(ca.Describe()), State(ca.Describe(), LeafValidity, now)); diff != "" {
-		t.Errorf("CA (-want +got):\n%s", diff)
-	}
 }
 
 func TestStateShowsWhatDiffers(t *testing.T) {

@@ -2,7 +2,7 @@ package placement
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -101,7 +101,9 @@ func TestIdentical(t *testing.T) {
 		if on != got.Placed || got.Placed+got.Missing != test.workloads[0].Replicas || r.Fits() != (got.Missing == 0) {
 			t.Errorf("%s: %d placed and %d missing of %d, %d of them somewhere, fits %t", test.name, got.Placed, got.Missing, test.workloads[0].Replicas, on, r.Fits())
 		}
-		if more, _, _ := Place(test.nodes, test.workloads[1:]).HowManyMore(test.workloads[0]); len(test.workloads[0].Running) == 0 && more != test.placed {
+		none := slices.Clone(test.workloads)
+		none[0].Replicas = 0
+		if more := Place(test.nodes, none).More()[0]; len(test.workloads[0].Running) == 0 && more != test.placed {
 			t.Errorf("%s: %d more would fit", test.name, more)
 		}
 	}
@@ -150,21 +152,21 @@ func TestMixed(t *testing.T) {
 	}
 }
 
-func TestHowManyMore(t *testing.T) {
-	p := Place(same(10, 2, Resources{4000, 16 * gib, 110}), []Workload{web(30, 1000, gib)})
-	if pods, short, why := p.HowManyMore(web(0, 1000, gib)); pods != 10 || short != ShortCPU || !strings.Contains(why, "requests 1, the largest free is 0") {
-		t.Errorf("10 × 4 − 30 = 10 more of the same: %d, %s: %s", pods, short, why)
+func TestMore(t *testing.T) {
+	nodes := same(10, 2, Resources{4000, 16 * gib, 110})
+	p := Place(nodes, []Workload{web(30, 1000, gib)})
+	for range 2 { // asking does not change the answer
+		if more := p.More()[0]; more != 10 {
+			t.Errorf("10 × 4 − 30 = 10 more of the same: %d", more)
+		}
 	}
 	other := Workload{Name: "other", Requests: Resources{CPU: 100, Memory: gib}}
-	if pods, short, _ := p.HowManyMore(other); pods != 97 || short != ShortCPU {
-		t.Errorf("10 × 1000 / 100 − 3 %% of another, where pods of 1 CPU are on nodes of 4: %d, %s", pods, short)
+	if more := Place(nodes, []Workload{web(30, 1000, gib), other}).More()[1]; more != 97 {
+		t.Errorf("10 × 1000 / 100 − 3 %% of another, where pods of 1 CPU are on nodes of 4: %d", more)
 	}
 	other.Spread = []Spread{{Over: LabelDomain, Hard: true}, {Over: LabelHost, Hard: true}}
-	if pods, _, _ := p.HowManyMore(other); pods != 97 {
-		t.Errorf("as many under two rules that nothing is in the way of: %d", pods)
-	}
-	if again, _, _ := p.HowManyMore(web(0, 1000, gib)); again != 10 {
-		t.Errorf("asking changes the answer: %d", again)
+	if more := Place(nodes, []Workload{web(30, 1000, gib), other}).More()[1]; more != 97 {
+		t.Errorf("as many under two rules that nothing is in the way of: %d", more)
 	}
 }
 

@@ -131,34 +131,6 @@ func (r Result) located(worst *run) Result {
 	return r
 }
 
-// HowManyMore returns how many more pods of a workload fit after all others, in any order, and what
-// prevents one more. The workload may be one that was placed; its Replicas and Running are ignored.
-func (p *Placement) HowManyMore(w Workload) (pods int, short Shortage, why string) {
-	w.Running = nil
-	at := slices.IndexFunc(p.works, func(o *work) bool { return o.Name == w.Name })
-	pods = -1
-	exact, margin := p.exact && (at >= 0 || p.wanted == 0), p.lossy
-	for _, r := range p.runs {
-		s := r.clone()
-		i := at
-		if at < 0 {
-			i = len(s.works)
-			s.works, s.jobs = append(slices.Clip(s.works), p.fleet.work(&w)), append(s.jobs, job{})
-		}
-		exact, margin = exact && len(s.works[i].hard) < 2, max(margin, s.afterLoss())
-		room := s.more(i, s.roomFor(s.works[i], unlimited))
-		if pods < 0 || room < pods {
-			pods = room
-			s.schedule(i, room+1)
-			short, why = s.why(i)
-		}
-	}
-	if !exact {
-		pods -= margin.Of(pods)
-	}
-	return pods, short, why
-}
-
 // More returns for each workload, in the given order, how many more of its pods fit if no others
 // are added. It is 0 for DaemonSets.
 func (p *Placement) More() []int {

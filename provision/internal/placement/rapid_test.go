@@ -82,9 +82,9 @@ func TestIdenticalIsExact(t *testing.T) {
 		if placed := placement.PlaceInOrder(nodes, workloads, names, r.Uint64()); !said.Exact || placed != said.Placed {
 			t.Fatalf("%d, said to be exact %t; chance made it %d", said.Placed, said.Exact, placed)
 		}
-		more, _, why := p.HowManyMore(workloads[0])
-		if said.Placed < said.Wanted && more > 0 || why == "" {
-			t.Fatalf("%d of %d are placed, and %d more fit: %s", said.Placed, said.Wanted, more, why)
+		more := p.More()[0]
+		if said.Placed < said.Wanted && more > 0 {
+			t.Fatalf("%d of %d are placed, and %d more fit", said.Placed, said.Wanted, more)
 		}
 		if said.Placed == said.Wanted && !runs {
 			workloads[0].Replicas += more + 1

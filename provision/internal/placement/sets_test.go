@@ -152,7 +152,8 @@ func identicalSet(r *rand.Rand) ([]placement.Node, []placement.Workload) {
 	nodes := randomNodes(r)
 	w := randomWorkload(r, "same")
 	w.Requests.CPU, w.Requests.Memory = max(w.Requests.CPU, 400), max(w.Requests.Memory, 512<<20)
-	room, _, _ := placement.Place(nodes, nil).HowManyMore(w)
+	w.Replicas = 0
+	room := placement.Place(nodes, []placement.Workload{w}).More()[0]
 	w.Replicas = max(1, room+r.IntN(20)-8)
 	return nodes, []placement.Workload{w, randomDaemon(r)}
 }

@@ -197,25 +197,6 @@ func (t Tree) Running(group string) (bool, error) {
 	return len(pids) > 0, err
 }
 
-// Children are the names of the groups directly below the group.
-func (t Tree) Children(group string) []string {
-	found := map[string]bool{}
-	for _, h := range t.hierarchies {
-		entries, _ := os.ReadDir(filepath.Join(h.mount, group)) // a missing group has no children
-		for _, e := range entries {
-			if e.IsDir() {
-				found[e.Name()] = true
-			}
-		}
-	}
-	names := make([]string, 0, len(found))
-	for n := range found {
-		names = append(names, n)
-	}
-	slices.Sort(names)
-	return names
-}
-
 // Kill kills all processes in the group and below it. It repeats until none is left, because
 // processes may fork meanwhile.
 func (t Tree) Kill(ctx context.Context, group string) error {

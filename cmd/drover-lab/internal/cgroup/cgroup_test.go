@@ -162,9 +162,6 @@ func TestMoveAndProcs(t *testing.T) {
 	if pids, err := tree.Procs("/nowhere"); err != nil || len(pids) > 0 {
 		t.Errorf("Procs of an absent group: %v, %v", pids, err)
 	}
-	if got := tree.Children("/a"); !slices.Equal(got, []string{"below"}) {
-		t.Errorf("Children %v", got)
-	}
 }
 
 func TestRemove(t *testing.T) {
