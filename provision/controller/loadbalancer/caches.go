@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
+	"k8s.io/utils/ptr"
 
 	"github.com/droverctl/drover/provision/internal/kube"
 	"github.com/droverctl/drover/provision/internal/lbconfig"
@@ -144,7 +145,7 @@ func slimSlice(s *discoveryv1.EndpointSlice) *slice {
 	}
 	for _, p := range s.Ports {
 		if p.Port != nil {
-			out.ports[valueOr(p.Name, "")] = uint16(*p.Port)
+			out.ports[ptr.Deref(p.Name, "")] = uint16(*p.Port)
 		}
 	}
 	out.endpoints = make([]endpoint, 0, len(s.Endpoints))
@@ -156,10 +157,10 @@ func slimSlice(s *discoveryv1.EndpointSlice) *slice {
 		if err != nil {
 			continue
 		}
-		ready := valueOr(e.Conditions.Ready, true)
+		ready := ptr.Deref(e.Conditions.Ready, true)
 		one := endpoint{
-			address: address, node: valueOr(e.NodeName, ""),
-			ready: ready, serving: valueOr(e.Conditions.Serving, ready), terminating: valueOr(e.Conditions.Terminating, false),
+			address: address, node: ptr.Deref(e.NodeName, ""),
+			ready: ready, serving: ptr.Deref(e.Conditions.Serving, ready), terminating: ptr.Deref(e.Conditions.Terminating, false),
 		}
 		if e.TargetRef != nil && e.TargetRef.Kind == "Pod" {
 			one.pod, one.uid = e.TargetRef.Name, e.TargetRef.UID
@@ -167,13 +168,6 @@ func slimSlice(s *discoveryv1.EndpointSlice) *slice {
 		out.endpoints = append(out.endpoints, one)
 	}
 	return out
-}
-
-func valueOr[T any](p *T, unset T) T {
-	if p == nil {
-		return unset
-	}
-	return *p
 }
 
 // pod is a pod with lbconfig.NamespaceLabel.

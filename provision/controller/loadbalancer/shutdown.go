@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/internal/ltm"
@@ -67,7 +68,7 @@ func (a adviser) judge(ctx context.Context, svc *corev1.Service, name string) (d
 
 // stopsEarly returns why a pod may not serve on, or "". What a hook other than a sleep does is not known.
 func stopsEarly(p corev1.PodSpec) string {
-	if valueOr(p.TerminationGracePeriodSeconds, corev1.DefaultTerminationGracePeriodSeconds) < serveOn {
+	if ptr.Deref(p.TerminationGracePeriodSeconds, corev1.DefaultTerminationGracePeriodSeconds) < serveOn {
 		return "its terminationGracePeriodSeconds is too short"
 	}
 	why := "it has no preStop hook"

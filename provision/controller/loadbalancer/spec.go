@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/internal/ltm"
@@ -51,7 +52,7 @@ func translate(s *corev1.Service, from backends) (ltm.Service, []notice) {
 	}
 	for _, p := range s.Spec.Ports {
 		port := ltm.Port{Protocol: ltm.Protocol(p.Protocol), Port: uint16(p.Port), Members: from.members(s, p)}
-		port.HTTP = strings.EqualFold(valueOr(p.AppProtocol, ""), "http")
+		port.HTTP = strings.EqualFold(ptr.Deref(p.AppProtocol, ""), "http")
 		switch {
 		case port.Protocol != ltm.TCP && port.Protocol != ltm.UDP:
 			notices = append(notices, warning("UnsupportedPort", "port %d is not served: its protocol is %s, and only TCP and UDP are balanced", p.Port, p.Protocol))
@@ -82,7 +83,7 @@ func affinity(s *corev1.Service) time.Duration {
 	}
 	seconds := corev1.DefaultClientIPServiceAffinitySeconds
 	if c := s.Spec.SessionAffinityConfig; c != nil && c.ClientIP != nil {
-		seconds = valueOr(c.ClientIP.TimeoutSeconds, seconds)
+		seconds = ptr.Deref(c.ClientIP.TimeoutSeconds, seconds)
 	}
 	return time.Duration(seconds) * time.Second
 }

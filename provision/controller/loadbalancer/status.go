@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"github.com/droverctl/drover/provision/internal/lbconfig"
 	"github.com/droverctl/drover/provision/internal/ltm"
@@ -54,7 +55,7 @@ func (s *session) publish(ctx context.Context, svc *corev1.Service) error {
 		places = append(places, address.String()+" on "+d.Name)
 	}
 	if slices.EqualFunc(ingress, svc.Status.LoadBalancer.Ingress, func(a, b corev1.LoadBalancerIngress) bool {
-		return a.IP == b.IP && *a.IPMode == valueOr(b.IPMode, "")
+		return a.IP == b.IP && *a.IPMode == ptr.Deref(b.IPMode, "")
 	}) {
 		return nil
 	}

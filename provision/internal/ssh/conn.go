@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ func Dial(ctx context.Context, t Target, o Options) (*Conn, error) {
 	o = o.withDefaults()
 	h, err := route(t, o)
 	if err != nil {
-		return nil, &host.UnreachableError{Host: or(t.Name, t.Address), Op: "working out how to reach it", Err: err}
+		return nil, &host.UnreachableError{Host: cmp.Or(t.Name, t.Address), Op: "working out how to reach it", Err: err}
 	}
 	c := newConn(h, o)
 	if h.Become == BecomeSudo && h.SudoPassword != nil {

@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -72,7 +73,7 @@ func resolve(t Target, o Options, depth int) (*hop, error) {
 		h.User = local.Username
 	}
 	if h.Port == 0 {
-		if h.Port, err = strconv.Atoi(or(conf.get("port"), "22")); err != nil || h.Port < 1 || h.Port > 65535 {
+		if h.Port, err = strconv.Atoi(cmp.Or(conf.get("port"), "22")); err != nil || h.Port < 1 || h.Port > 65535 {
 			return nil, fmt.Errorf("ssh_config: Port %s for %s is not a port", conf.get("port"), alias)
 		}
 	}
@@ -193,11 +194,4 @@ func parseJump(s string) (Target, error) {
 	}
 	t.Name, t.Address = rest, rest
 	return t, nil
-}
-
-func or(a, b string) string {
-	if a != "" {
-		return a
-	}
-	return b
 }

@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -100,5 +101,5 @@ func (c *Conn) checkPath(path string) error {
 
 // attributes formats mode, owner and size as script arguments.
 func attributes(meta host.FileMeta, size int64) []string {
-	return []string{fmt.Sprintf("%04o", meta.Mode.Perm()), or(meta.Owner, "root:root"), strconv.FormatInt(size, 10)}
+	return []string{fmt.Sprintf("%04o", meta.Mode.Perm()), cmp.Or(meta.Owner, "root:root"), strconv.FormatInt(size, 10)}
 }
