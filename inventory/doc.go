@@ -19,6 +19,7 @@
 //	validate.go    checks over the whole Cluster
 //	partial.go     loading with a missing or replaced file
 //	generated.go   files that drover writes
+//	show.go        the Cluster back to HCL
 //
 // Loading does not stop at the first mistake. Each mistake is one diag.Problem with a stable code
 // and a fix. Problems that only follow from another one are dropped, such as a "missing" master

@@ -44,7 +44,7 @@ var reserved = []struct {
 	{"github.com/pkg/sftp", []string{"provision/internal/ssh", "provision/host/hosttest", "cmd/drover-lab"}},
 	{module + "provision/internal/ssh", []string{"provision/internal/ssh", "provision/internal/fleet"}},
 	{"github.com/spf13/cobra", []string{"cmd/internal/cli", "cmd/drover-lab/internal/cli"}},
-	{"github.com/hashicorp/hcl/v2", []string{"inventory", "cmd/internal/view"}},
+	{"github.com/hashicorp/hcl/v2", []string{"inventory"}},
 }
 
 // checkImports keeps dependencies pointing one way, so that each layer can be read without those above it.

@@ -13,7 +13,7 @@ type inventoryJSON struct {
 // Inventory prints the inventory with variables resolved and defaults filled in, as HCL or JSON.
 func (v View) Inventory(c *inventory.Cluster, f Format) error {
 	if f != JSON {
-		_, err := v.Out.Write(inventoryHCL(c))
+		_, err := v.Out.Write(c.HCL())
 		return err
 	}
 	shown := *c // lists that are empty are shown as such, not as null

@@ -23,7 +23,7 @@ func byHand(all []plan.ByHand) string {
 			continue
 		}
 		blocks += fmt.Sprintf("\n\nby hand on %s: %s.\n%s\nOnce the hosts are ready, apply waits up to %s for that.\n\n%s",
-			one.BigIP, lacking(one), enter(one), duration(inventory.Seconds(one.WaitSeconds)), strings.Join(one.Enter, "\n"))
+			one.BigIP, lacking(one), enter(one), inventory.Seconds(one.WaitSeconds).Text(), strings.Join(one.Enter, "\n"))
 	}
 	if blocks != "" && lines != "" {
 		blocks += "\n"
