@@ -76,8 +76,8 @@ func TestTakeOverUnderLoad(t *testing.T) {
 // A cluster that a former drover has made is as it should be, but for what this one changes on purpose. That restarts
 // the units, and no pod.
 func TestClusterOfAFormerDrover(t *testing.T) {
-	binary := formerDrover(t, "489aefd")
-	c := begin(t, oddLab, shape{Masters: 1, Nodes: 1, Routers: 1, PasswordLeftOut: true})
+	binary := formerDrover(t, "98f26887")
+	c := begin(t, oddLab, shape{Masters: 1, Nodes: 1, Routers: 1})
 	if r := labkit.Run(t, "", binary, "-i", c.path(), "apply", "--auto-approve"); r.Code != 0 {
 		t.Fatal(r)
 	}
@@ -88,55 +88,25 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 		return all
 	}
 	before := containers()
-	want := map[string]string{"f5-a/bgp:neighbors": "update"} // its prefix list, limit and description
+	want := map[string]string{}
 	for _, h := range c.hosts() {
-		for what, action := range map[string]string{
-			"file:/etc/kubernetes/kube-proxy.conf": "update", "fact:drover": "update",
-			"file:/etc/kubernetes/pki/kube-proxy.key": "delete", "file:/etc/kubernetes/pki/kube-proxy.crt": "delete",
-		} {
-			want[h+"/"+what] = action
-		}
 		units := []string{"containerd", "kubelet", "kube-proxy", "drover-haproxy"}
 		if h == "kube-master-1" {
-			units = append(units, "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+			units = append(units, "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "drover-controller")
 		}
 		for _, u := range units { // each waits for the host's address
 			want[h+"/unit:"+u+".service"], want[h+"/file:/etc/systemd/system/"+u+".service"] = "update", "update"
 		}
-		want[h+"/file:/etc/drover/haproxy.cfg"] = "update"
-	}
-	for _, id := range []string{
-		"cluster/object:ClusterRoleBinding drover:node-proxier",
-		"kube-master-1/file:/etc/kubernetes/drover-controller.conf",
-		"kube-master-1/program:drover-controller",
-		"kube-master-1/file:/etc/systemd/system/drover-controller.service",
-		"kube-master-1/certificate:drover-controller",
-		"kube-master-1/unit:drover-controller.service",
-		"cluster/addresses:hosts",
-		"cluster/object:ValidatingAdmissionPolicy drover-removed-machines",
-		"cluster/object:ValidatingAdmissionPolicyBinding drover-removed-machines",
-		"cluster/object:MutatingAdmissionPolicy drover-calico-cni-token",
-		"cluster/object:MutatingAdmissionPolicyBinding drover-calico-cni-token",
-		"cluster/object:ClusterRole drover:controller:kubelet-serving",
-		"cluster/object:ClusterRoleBinding drover:controller:kubelet-serving",
-		"cluster/object:Role kube-system/drover:controller",
-		"cluster/object:RoleBinding kube-system/drover:controller",
-		"cluster/object:Role default/drover:controller",
-		"cluster/object:RoleBinding default/drover:controller",
-		"cluster/object:Secret kube-system/drover-bgp-mesh",
-		"cluster/object:Role kube-system/drover-bgp",
-		"cluster/object:RoleBinding kube-system/drover-bgp",
-		"kube-master-1/file:/var/lib/drover/versions.drover",
-	} {
-		want[id] = "create"
+		want[h+"/file:/etc/drover/haproxy.cfg"], want[h+"/fact:drover"] = "update", "update"
 	}
 	c.tells(t, "check", 2)
-	c.expectPlan(t, want)
+	pending := c.plan(t).pending()
+	delete(pending, "kube-master-1/program:drover-controller") // it is replaced only if Go has given this build a version
+	if d := cmp.Diff(want, pending); d != "" {
+		t.Errorf("plan (-want +got):\n%s", d)
+	}
 	c.apply(t)
 	c.inSync(t)
-	for _, h := range c.hosts() {
-		c.ssh(t, h, "! ls /etc/kubernetes/pki | grep kube-proxy")
-	}
 	if d := cmp.Diff(before, containers()); d != "" {
 		t.Errorf("a pod was started again:\n%s", d)
 	}
