@@ -67,7 +67,7 @@ func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, note
 }
 
 // checkBundle returns nil if a master has a complete trust bundle and, if uid is set, its CA is that cluster's.
-// Members installed by older versions of drover have no seal (the bundle's checksum file). So for a master with a
+// A member may lack its seal (the bundle's checksum file), as after an interrupted rotation. So for a master with a
 // membership file (noted), it is enough that all files exist.
 func checkBundle(snap facts.Snapshot, noted bool, uid string) error {
 	err := trust.CheckSeal(snap.Texts[trust.Seal().Path], func(path string) string { return snap.Files[path].SHA256 })

@@ -104,12 +104,9 @@ func (a Artifact) state(snap facts.Snapshot, version string) plan.State {
 			continue
 		}
 		have, there := snap.Files[under(a.dir(), version, was.name)]
-		switch {
-		case !there, have.Stamp != was.stamp, a.Verify && was.digest != "" && have.SHA256 != was.digest:
+		if !there || have.Stamp != was.stamp || a.Verify && have.SHA256 != was.digest {
 			s["files"] = "changed: " + path.Clean(was.name)
 			return s
-		case a.Verify && was.digest == "":
-			s["files"] = "cannot be verified: no digests were recorded at installation"
 		}
 	}
 	return s
@@ -118,20 +115,14 @@ func (a Artifact) state(snap facts.Snapshot, version string) plan.State {
 // recordLine is a line of record.drover, which lists the metadata and digest of each file at installation.
 type recordLine struct {
 	stamp  string // size, mtime, ctime and inode
-	digest string // empty in records of older versions of drover
+	digest string
 	name   string // begins with "./"
 }
 
 func parseRecordLine(line string) (recordLine, bool) {
 	stamp, rest, ok := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-	if !ok {
-		return recordLine{}, false
-	}
-	digest, name, ok := strings.Cut(rest, " ")
-	if !ok || strings.HasPrefix(rest, "./") {
-		return recordLine{stamp: stamp, name: rest}, true
-	}
-	return recordLine{stamp, "sha256:" + digest, strings.TrimLeft(name, " *")}, true
+	digest, name, _ := strings.Cut(rest, " ")
+	return recordLine{stamp, "sha256:" + digest, strings.TrimLeft(name, " *")}, ok
 }
 
 // Apply downloads or receives the file, verifies and unpacks it, and switches to the new version.

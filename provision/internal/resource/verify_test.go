@@ -98,11 +98,6 @@ func TestFilesAreVerified(t *testing.T) {
 			if unasked, asked := files(a), files(verifying); unasked != "intact" || asked != "changed: "+c.file {
 				t.Errorf("with a byte flipped: %q, verified %q", unasked, asked)
 			}
-			// Without digests.
-			old := editRecord(t, record, func(line []string) string { return line[0] + " " + strings.TrimLeft(line[2], " *") })
-			if unasked, asked := files(a), files(verifying); unasked != "intact" || !strings.HasPrefix(asked, "cannot be verified") {
-				t.Errorf("with a record like %q: %q, verified %q", old, unasked, asked)
-			}
 		})
 	}
 }
@@ -178,7 +173,7 @@ func restamp(t *testing.T, record, file string) {
 }
 
 // editRecord rewrites the lines of a record, given as stamp, digest and the rest.
-func editRecord(t *testing.T, record string, edit func(line []string) string) string {
+func editRecord(t *testing.T, record string, edit func(line []string) string) {
 	t.Helper()
 	content, err := os.ReadFile(record)
 	if err != nil {
@@ -196,7 +191,6 @@ func editRecord(t *testing.T, record string, edit func(line []string) string) st
 	if err := os.WriteFile(record, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	return text
 }
 
 // Without Verify, no large file is read.

@@ -31,8 +31,7 @@ const changing = "changing\n"
 
 func unsealed(seal string) bool { return seal == "" || strings.HasPrefix(seal, changing) }
 
-// ErrUnsealed means that a master has no seal file: its bundle is incomplete, is being changed by a rotation, or
-// was written by an older drover.
+// ErrUnsealed means that a master has no seal file: its bundle is incomplete, or is being changed by a rotation.
 var ErrUnsealed = errors.New("it has no " + Seal().Path)
 
 // CheckSeal verifies a master's files against the content of its seal file. digest returns a file's digest, or "" if the file is
