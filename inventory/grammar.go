@@ -123,7 +123,7 @@ var artifactsSpec = blockSpec{
 	attrs: []attrSpec{
 		{name: "mirror", example: `"http://mirror.example.net"`, unset: "the makers' own sites",
 			help: "The URL of a mirror that has each file under its original host and path."},
-		{name: "registry", example: `"registry.example.net:5000"`, unset: "the images' own registries",
+		{name: "registry", example: `"registry.example.net:5000"`, unset: "the images' own registries", restarts: "containerd",
 			help: "The registry that replaces the large public ones, for all pods of the cluster."},
 		{name: "registry_http", example: `true`,
 			help: "Whether the registry is asked by plain HTTP."},

@@ -5,8 +5,6 @@ import (
 	"embed"
 	"fmt"
 	"maps"
-	"regexp"
-	"slices"
 	"sync"
 	"text/template"
 
@@ -47,27 +45,6 @@ type unit struct {
 func renderUnit(name string, s Service, a args, stop int) (File, error) {
 	text, err := render(name, unit{s, a.with(s.ExtraArgs).lines(), stop})
 	return File{UnitDir + "/" + name, 0o644, text, Restart}, err
-}
-
-// proxies is the start of the unit file line that clears the host's global proxy settings.
-var proxies = []byte("\nEnvironment=HTTP_PROXY= ")
-
-// sandbox matches the line of containerd's configuration that pins the pause image by digest, and the comment
-// above it, which has the image's tagged name.
-var sandbox = regexp.MustCompile(`(?m)^  # (\S+)\n  sandbox = '\S+@\S+'$`)
-
-// Former converts a rendered file to the equivalent form that drover wrote before December 2026: without the
-// proxy line, and with the pause image named by tag. Files are compared by the digest of that form, so that
-// upgrading drover rewrites no file and restarts no service.
-func Former(content []byte) []byte {
-	if before, line, found := bytes.Cut(content, proxies); found { // avoids a regexp, for speed in large clusters
-		_, after, _ := bytes.Cut(line, []byte("\n"))
-		content = slices.Concat(before, []byte("\n"), after)
-	}
-	if bytes.Contains(content, []byte("\n  sandbox = '")) {
-		content = sandbox.ReplaceAll(content, []byte("  sandbox = '$1'"))
-	}
-	return content
 }
 
 // configFile renders the YAML configuration of a component: drover's settings (ours), overridden by those of the

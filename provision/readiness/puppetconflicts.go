@@ -137,8 +137,6 @@ func claim(to catalog.Claims, r resource.Resource, c plan.Change) catalog.Claims
 		to.Files = append(to.Files, resource.OptDir+"/"+r.Component)
 	case resource.Program:
 		to.Files = append(to.Files, resource.OptDir+"/"+r.Name)
-	case resource.NoFile:
-		to.Gone = append(to.Gone, r.Path)
 	case resource.Unit:
 		to.Units = append(to.Units, r.Name)
 	case resource.Packages:

@@ -14,9 +14,7 @@ import (
 // Claims lists the files, systemd units, packages and sysctls that drover is about to change on a host.
 // Conflicts compares them with what Puppet manages there.
 type Claims struct {
-	Files []string
-	// Gone are files that drover is about to delete.
-	Gone    []string
+	Files   []string
 	Units   []string
 	Stopped []string // units of installed packages that must not run
 	// Packages are the packages that drover is about to install.
@@ -84,7 +82,7 @@ func (r Resource) named(parameter string) string {
 	return r.Title
 }
 
-// file returns the conflicts of a Puppet file resource with the files that drover writes or deletes.
+// file returns the conflicts of a Puppet file resource with the files that drover writes.
 func (r Resource) file(c Claims) (all []Conflict) {
 	at, ensure := path.Clean(r.named("path")), r.parameters["ensure"]
 	for _, f := range c.Files {
@@ -98,9 +96,6 @@ func (r Resource) file(c Claims) (all []Conflict) {
 		case strings.HasPrefix(f, at+"/") && (ensure == "absent" || ensure == "link" || ensure == "file"):
 			all = append(all, r.conflict(f, "wants no directory there: ensure => "+ensure)...)
 		}
-	}
-	if slices.Contains(c.Gone, at) && ensure != "absent" {
-		all = append(all, r.conflict(at, "writes it, but drover deletes it")...)
 	}
 	return append(all, r.dropIn(at, c)...)
 }

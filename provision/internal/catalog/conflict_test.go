@@ -55,8 +55,6 @@ func TestConflicts(t *testing.T) {
 		"a line":                        {`"type":"File_line","title":"x","parameters":{"path":"/etc/kubernetes/kubelet.yaml","line":"y"}`, files, "/etc/kubernetes/kubelet.yaml: Puppet's File_line[x] writes it, or a part of it (site.pp:1)"},
 		"fragments":                     {`"type":"Concat","title":"/etc/kubernetes/kubelet.yaml"`, files, "/etc/kubernetes/kubelet.yaml: Puppet's Concat[/etc/kubernetes/kubelet.yaml] writes it, or a part of it (site.pp:1)"},
 		"a notice of that name":         {`"type":"Notify","title":"/etc/kubernetes/kubelet.yaml"`, files, ""},
-		"taken away":                    {`"type":"File","title":"/etc/old"`, Claims{Gone: []string{"/etc/old"}}, "/etc/old: Puppet's File[/etc/old] writes it, but drover deletes it (site.pp:1)"},
-		"taken away by both":            {`"type":"File","title":"/etc/old","parameters":{"ensure":"absent"}`, Claims{Gone: []string{"/etc/old"}}, ""},
 		"a service":                     {`"type":"Service","title":"kubelet","parameters":{"ensure":"stopped"}`, Claims{Units: []string{"kubelet.service"}}, "kubelet.service: Puppet's Service[kubelet] starts, stops and restarts it (site.pp:1)"},
 		"a service by its whole name":   {`"type":"Service","title":"k","parameters":{"name":"kubelet.service"}`, Claims{Units: []string{"kubelet.service"}}, "kubelet.service: Puppet's Service[k] starts, stops and restarts it (site.pp:1)"},
 		"another service":               {`"type":"Service","title":"kubelet.socket"`, Claims{Units: []string{"kubelet.service"}}, ""},

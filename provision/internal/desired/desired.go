@@ -11,6 +11,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/ospackage"
 	"github.com/droverctl/drover/provision/internal/pki"
@@ -120,7 +121,7 @@ func (b *builder) add(r resource.Resource) plan.Item {
 	case resource.Artifact:
 		b.versions[r.Component] = r.Version
 		b.own = append(b.own, item)
-	case resource.File, resource.NoFile, resource.Dir, resource.Shared, resource.Certificate, resource.Packages, resource.Sysctls, resource.Unit:
+	case resource.File, resource.Dir, resource.Shared, resource.Certificate, resource.Packages, resource.Sysctls, resource.Unit:
 		b.own = append(b.own, item)
 	}
 	b.out, b.items = append(b.out, r), append(b.items, item)
@@ -207,7 +208,7 @@ func (b *builder) file(h inventory.Host, f rendering, needs ...plan.ID) plan.Ite
 		if _, waived := b.Cluster.Preflight.Waiver("address-absent", h.Name); !waived { // it would wait for good
 			f.File = f.At(h.Address)
 		}
-		f = withDigests(f.File)
+		f.digest = host.Digest(f.Content)
 	}
 	return b.add(resource.File{Host: h.Name, Path: f.Path, Content: f.Content, Digest: f.digest, ContentDigest: f.ownDigest, Mode: f.Mode, Needs: needs})
 }

@@ -8,13 +8,12 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact"
-	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// A kube-proxy with a certificate of its own can log in at each step of the change to the kubelet's.
-func TestKubeProxyChangesItsCertificateInOrder(t *testing.T) {
+// kube-proxy starts when it can log in with the kubelet's certificate.
+func TestKubeProxyWaitsForItsRights(t *testing.T) {
 	c, problems := inventory.Load("../../../examples/lab")
 	if c == nil {
 		t.Fatal(problems)
@@ -23,7 +22,6 @@ func TestKubeProxyChangesItsCertificateInOrder(t *testing.T) {
 	for _, r := range artifact.All(c) {
 		in.Lock.Files[r.Path] = "sha256:" + strings.Repeat("0", 64)
 	}
-	in.Installed = func(_, _ string) (string, string) { return c.Kubernetes, "" }
 	b, h := newBuilder(in), c.KubeNodes[0]
 	b.versions = map[string]string{}
 	if err := b.kubeProxy(h, nil); err != nil {
@@ -31,11 +29,8 @@ func TestKubeProxyChangesItsCertificateInOrder(t *testing.T) {
 	}
 	unit := resource.UnitID(h.Name, manifests.KubeProxyUnit)
 	for _, order := range [][2]plan.ID{
-		{proxyBindingID(), resource.FileID(h.Name, manifests.KubeProxyKubeconfig)},
 		{proxyBindingID(), unit},
 		{joinID(h), unit},
-		{unit, resource.FileID(h.Name, pki.Dir+"/kube-proxy.key")},
-		{unit, resource.FileID(h.Name, pki.Dir+"/kube-proxy.crt")},
 	} {
 		if !slices.ContainsFunc(b.items, func(i plan.Item) bool { return i.ID == order[1] && slices.Contains(i.Needs, order[0]) }) {
 			t.Errorf("%s does not wait for %s", order[1], order[0])

@@ -30,11 +30,6 @@ import (
 // change to one of a unit's Inputs restarts the unit; its Needs only have to be done first.
 func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error) {
 	c := manifests.Containerd{Service: b.service(nil), SandboxImage: artifact.PauseImage(b.Cluster), CgroupDriver: b.cgroupDriver()}
-	// If the lock file pins the pause image, use the name under which containerd stores it: NAME@DIGEST. The
-	// kubelet would garbage-collect the image if the configured name differed.
-	if locked := b.Lock.Image(b.Cluster, c.SandboxImage); locked != c.SandboxImage {
-		c.SandboxImage, c.SandboxTag = artifact.Pulled(locked), c.SandboxImage
-	}
 	if c.Proxy = b.Cluster.Containerd.Proxy; c.Proxy != "" {
 		c.NoProxy = "localhost,127.0.0.1"
 		if own, _, _ := strings.Cut(b.Cluster.Artifacts.Registry, ":"); own != "" {
@@ -46,7 +41,7 @@ func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error
 			c.Mirrors = append(c.Mirrors, manifests.RegistryMirror{Registry: r, Mirror: registry, PlainHTTP: b.Cluster.Artifacts.RegistryHTTP})
 		}
 	}
-	files, err := b.rendered.all(c, c.Files)
+	files, err := b.containerdFiles(c)
 	if err != nil {
 		return "", err
 	}
@@ -67,6 +62,26 @@ func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error
 	unit := b.add(resource.Unit{Host: h.Name, Name: manifests.ContainerdUnit, Inputs: inputs, Needs: needs, Serial: "containerd", RampUp: true, SmokeTest: criLoads})
 	b.add(b.images(h, unit.ID))
 	return unit.ID, nil
+}
+
+// containerdFiles renders containerd's files. If the lock file pins the pause image, they have the name under which
+// containerd stores it, NAME@DIGEST: the kubelet would garbage-collect the image otherwise. A host that has it by its tag
+// is as wanted too, so that locking the images later restarts nothing.
+func (b *builder) containerdFiles(c manifests.Containerd) ([]rendering, error) {
+	tagged, err := b.rendered.all(c, c.Files)
+	locked := b.Lock.Image(b.Cluster, c.SandboxImage)
+	if err != nil || locked == c.SandboxImage {
+		return tagged, err
+	}
+	c.SandboxImage, c.SandboxTag = artifact.Pulled(locked), c.SandboxImage
+	files, err := b.rendered.all(c, c.Files)
+	files = slices.Clone(files)
+	for i, f := range files {
+		if f.Path == manifests.ContainerdConfigPath {
+			files[i].digest, files[i].ownDigest = tagged[i].digest, f.digest
+		}
+	}
+	return files, err
 }
 
 func (b *builder) cgroupDriver() manifests.CgroupDriver {
@@ -177,24 +192,14 @@ func (b *builder) kubeProxy(h inventory.Host, needs []plan.ID) error {
 	if err != nil {
 		return err
 	}
-	// A kube-proxy that is installed can restart at any time, so it keeps its kubeconfig until the new one has its rights.
-	var allowed []plan.ID
-	if b.Installed != nil {
-		if version, _ := b.Installed(h.Name, "kube-proxy"); version != "" {
-			allowed = []plan.ID{proxyBindingID()}
-		}
-	}
-	inputs := slices.Concat(b.files(h, files), b.releases(h, b.nodeReleases, "kube-proxy"), []plan.Item{b.file(h, config, allowed...)},
+	inputs := slices.Concat(b.files(h, files), b.releases(h, b.nodeReleases, "kube-proxy"), []plan.Item{b.file(h, config)},
 		b.rotatedInputs(h, pki.CANamed(pki.ClusterCA).Cert))
 	for _, step := range b.reissue(h) {
 		inputs = append(inputs, step.Item())
 	}
-	started := b.add(resource.Unit{Host: h.Name, Name: manifests.KubeProxyUnit, Inputs: inputs, Serial: "kube-proxy", RampUp: true, MinUptime: minUptime,
+	b.add(resource.Unit{Host: h.Name, Name: manifests.KubeProxyUnit, Inputs: inputs, Serial: "kube-proxy", RampUp: true, MinUptime: minUptime,
 		Needs: append(slices.Clone(needs), resource.GateID(gateAPI), proxyBindingID(), joinID(h)),
 		Ports: []uint16{manifests.ProxyMetricsPort, manifests.ProxyHealthPort}})
-	for _, f := range pki.FormerFiles() {
-		b.add(resource.NoFile{Host: h.Name, Path: f.Path, Needs: []plan.ID{started.ID}})
-	}
 	return nil
 }
 

@@ -1,7 +1,6 @@
 package desired
 
 import (
-	"bytes"
 	"fmt"
 
 	"github.com/droverctl/drover/manifests"
@@ -12,9 +11,7 @@ import (
 // rendered, digested and stored once. It is not safe for concurrent use.
 type renderings map[string][]rendering
 
-// rendering is a rendered file with its digests. digest is that of the equivalent form that older versions of
-// drover wrote (manifests.Former). Files are compared by it, so that upgrading drover restarts no service.
-// ownDigest is the digest of the actual content, and is empty if the two are equal.
+// rendering is a rendered file with the digests of a resource.File.
 type rendering struct {
 	manifests.File
 	digest, ownDigest string
@@ -33,20 +30,10 @@ func (r renderings) all(from any, render func() ([]manifests.File, error)) ([]re
 	}
 	out := make([]rendering, len(files))
 	for i, f := range files {
-		out[i] = withDigests(f)
+		out[i] = rendering{File: f, digest: host.Digest(f.Content)}
 	}
 	r[key] = out
 	return out, nil
-}
-
-// withDigests computes the digests of a rendered file.
-func withDigests(f manifests.File) rendering {
-	former := manifests.Former(f.Content)
-	r := rendering{File: f, digest: host.Digest(former)}
-	if !bytes.Equal(former, f.Content) {
-		r.ownDigest = host.Digest(f.Content)
-	}
-	return r
 }
 
 // one is like all, for a single file.

@@ -121,10 +121,6 @@ func MasterCertificates(c Cluster, h Host) []Certificate {
 	return all
 }
 
-// FormerFiles returns the files of kube-proxy's own certificate, which earlier versions of drover put on every host.
-// Nothing could renew it on a node, so kube-proxy uses the kubelet's client certificate instead.
-func FormerFiles() []File { return []File{keyFile("kube-proxy"), certFile("kube-proxy")} }
-
 const (
 	nodeUser  = "system:node:" // followed by the name of the node
 	nodeGroup = "system:nodes"

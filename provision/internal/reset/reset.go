@@ -19,7 +19,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/lock"
 	"github.com/droverctl/drover/provision/internal/membership"
-	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -80,9 +79,6 @@ func Of(name string, rs []resource.Resource, c *inventory.Cluster) Host {
 		}
 	}
 	h.Files = append(h.Files, manifests.EtcdJoinPath, identity.RecoveryPath)
-	for _, f := range pki.FormerFiles() {
-		h.Files = append(h.Files, f.Path)
-	}
 	// Unit files prove ownership, so the script removes them together with their units.
 	h.Files = slices.DeleteFunc(h.Files, func(p string) bool { return path.Dir(p) == manifests.UnitDir })
 	slices.Sort(h.Files)

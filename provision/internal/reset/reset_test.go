@@ -43,7 +43,6 @@ func TestOf(t *testing.T) {
 	// A unit's file is evidence, and another host's files are another host's.
 	if d := cmp.Diff([]string{
 		manifests.EtcdJoinPath, pki.CAs()[0].Cert.Path, cert.Cert.Path, cert.Key.Path,
-		pki.Dir + "/kube-proxy.crt", pki.Dir + "/kube-proxy.key", // of an earlier drover
 		manifests.SysctlPath, "/var/lib/drover/recovery.drover", manifests.KubeletConfigPath,
 	}, h.Files); d != "" {
 		t.Error(d)

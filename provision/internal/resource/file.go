@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// This file has the resources for a file, a directory and a file that must be absent. For each, Item gives the
+// This file has the resources for a file and a directory. For each, Item gives the
 // wanted state, Scope the paths to read from the host, and Observe the current state from what was read.
 
 // File is a file whose content drover renders.
@@ -20,9 +20,8 @@ type File struct {
 	Host    string
 	Path    string
 	Content []byte
-	// Digest represents the content in the wanted state, and defaults to the digest of Content. To accept an
-	// older version of the file as well, set Digest to that version's digest and ContentDigest to the digest
-	// of Content.
+	// Digest represents the content in the wanted state, and defaults to the digest of Content. To accept another
+	// form of the file as well, set Digest to that form's digest and ContentDigest to the digest of Content.
 	Digest, ContentDigest string
 	Mode                  fs.FileMode
 	Owner                 string      // empty means "root:root"
@@ -126,38 +125,6 @@ func (d Dir) Apply(ctx context.Context, w Env, _ plan.Change) error {
 		return err
 	}
 	_, err = h.Run(ctx, host.Cmd{Argv: []string{"install", "-d", "-m", fmt.Sprintf("%04o", d.Mode), d.Path}})
-	return err
-}
-
-// NoFile is a file that drover wrote earlier and that must be deleted.
-type NoFile struct {
-	Host  string
-	Path  string
-	Needs []plan.ID
-}
-
-// Item returns an item whose wanted state is nil, which means absent.
-func (f NoFile) Item() plan.Item { return plan.Item{ID: FileID(f.Host, f.Path), Needs: f.Needs} }
-
-// Scope returns the path of the file.
-func (f NoFile) Scope() facts.Scope { return facts.Scope{Paths: []string{f.Path}} }
-
-// Observe returns the state of the file, or nil if it does not exist.
-func (f NoFile) Observe(_ context.Context, seen Observation) (plan.State, error) {
-	snap, err := seen.snapshot(f.Item().ID)
-	if err != nil {
-		return nil, err
-	}
-	return fileState(snap, f.Path)
-}
-
-// Apply deletes the file.
-func (f NoFile) Apply(ctx context.Context, w Env, _ plan.Change) error {
-	h, err := w.Host(f.Host)
-	if err != nil {
-		return err
-	}
-	_, err = h.Run(ctx, host.Cmd{Argv: []string{"rm", "-f", "--", f.Path}})
 	return err
 }
 
