@@ -91,7 +91,7 @@ func (r Result) requireAPI() error {
 	case !r.Scope.Partial(r.Cluster) && len(r.Scope.Leaving) == 0:
 		return nil
 	case r.State.Phase != identity.Existing:
-		return errors.New("there is no cluster yet: `drover apply` makes it")
+		return r.State.RequireCluster()
 	case r.State.API.Err != nil: // the cause is reported in a warning
 		return errors.New("nothing is done to nodes while the cluster's API cannot be asked: `drover status` tells why")
 	}

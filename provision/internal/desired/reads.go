@@ -73,9 +73,6 @@ func nodeReads(c *inventory.Cluster) facts.Scope {
 		},
 		BIRD: slices.ContainsFunc(c.BigIPs, func(f5 inventory.BigIP) bool { return f5.Manage == inventory.ManageManual }),
 	}
-	for _, f := range pki.FormerFiles() {
-		s.Paths = append(s.Paths, f.Path)
-	}
 	if c.Artifacts.Registry != "" {
 		for _, registry := range artifact.Registries() {
 			s.Paths = append(s.Paths, manifests.MirrorPath(registry))

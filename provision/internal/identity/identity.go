@@ -33,6 +33,14 @@ type Result struct {
 	CAHolder string
 }
 
+// RequireCluster returns an error unless the cluster exists.
+func (r Result) RequireCluster() error {
+	if r.Phase != Existing {
+		return errors.New("there is no cluster yet: `drover apply` makes it")
+	}
+	return nil
+}
+
 // Scope returns the files to read on every host to identify its cluster. They include the trust bundle with its
 // checksum file (the seal), and the lock files, which later show whether another drover run has intervened.
 func Scope() facts.Scope {

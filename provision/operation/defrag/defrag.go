@@ -3,7 +3,6 @@ package defrag
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/quota"
 	"github.com/droverctl/drover/provision/operation"
@@ -43,8 +41,8 @@ func (d defragmenting) Plan(in operation.Input) (*operation.Proposal, error) {
 	if err := cmp.Or(in.Observed.Err, in.Observed.KeysErr); err != nil {
 		return nil, err
 	}
-	if in.Observed.Phase != identity.Existing {
-		return nil, errors.New("there is no cluster yet: `drover apply` makes it")
+	if err := in.Observed.RequireCluster(); err != nil {
+		return nil, err
 	}
 	s := d.etcd.Status
 	if err := cmp.Or(intact(s), withQuorum(d.etcd.Disputed)); err != nil {

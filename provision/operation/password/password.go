@@ -8,7 +8,6 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/desired"
-	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
@@ -41,8 +40,8 @@ func (o Operation) Observe(context.Context, *observed.Reader, *observed.State) (
 // Plan returns a step for each BIG-IP whose password differs, and last the step of the mesh. It refuses if one of these
 // BIG-IPs cannot be reached, or lacks other parts of its configuration.
 func (o Operation) Plan(in operation.Input) (*operation.Proposal, error) {
-	if in.Observed.Phase != identity.Existing {
-		return nil, errors.New("there is no cluster yet: `drover apply` makes it, with the inventory's passwords")
+	if err := in.Observed.RequireCluster(); err != nil {
+		return nil, fmt.Errorf("%w, with the inventory's passwords", err)
 	}
 	if err := errors.Join(in.Observed.API.PeersErr, in.Observed.API.NodesErr); err != nil {
 		return nil, fmt.Errorf("read the cluster's BGP passwords and nodes: %w", err)

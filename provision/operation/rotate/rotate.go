@@ -142,8 +142,8 @@ func (o planner) Plan(in operation.Input) (*operation.Proposal, error) {
 
 // checkMasters refuses unless all masters can be changed, and the cluster can be asked.
 func (o planner) checkMasters(in operation.Input) error {
-	if in.Observed.Phase != identity.Existing {
-		return errors.New("there is no cluster yet: `drover apply` makes it")
+	if err := in.Observed.RequireCluster(); err != nil {
+		return err
 	}
 	for _, m := range in.Cluster.KubeMasters {
 		if in.Unreachable[m.Name] != nil {

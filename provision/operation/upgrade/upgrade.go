@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +15,6 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/balancing"
-	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/snapshot"
@@ -192,8 +190,8 @@ func (u *upgrading) filesWithPrograms() error {
 // checkPreconditions refuses an upgrade that could stop the cluster or could not finish.
 func (u *upgrading) checkPreconditions() error {
 	in := u.in
-	if in.Observed.Phase != identity.Existing {
-		return errors.New("there is no cluster yet: `drover apply` makes it")
+	if err := in.Observed.RequireCluster(); err != nil {
+		return err
 	}
 	for _, h := range in.Cluster.Hosts() {
 		switch unreachable := in.Unreachable[h.Name] != nil; {
