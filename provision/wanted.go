@@ -113,10 +113,8 @@ func (w *rendering) inputs() desired.Inputs {
 		Joins: desired.Joins{
 			Joining: w.Joining, StaleLearners: w.StaleLearners, Reinstalled: w.reinstalled(), Recovery: recovery.Latest, Returned: recovery.Returned,
 		},
-		Releases: desired.Releases{
-			Verify: options.Verify, Controller: options.Controller, Upgrade: w.Scope.Versions != nil, Declared: w.client.cluster,
-			Installed: w.installed, Interrupted: func(name string) bool { return interrupted[name] },
-		},
+		Verify: options.Verify, Controller: options.Controller, Upgrade: w.Scope.Versions != nil, Declared: w.client.cluster,
+		Installed: w.installed, Interrupted: func(name string) bool { return interrupted[name] },
 		NewCluster:  w.State.Phase != identity.Existing,
 		Unreachable: func(name string) bool { return w.Unreachable[name] != nil },
 		Machine:     func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory },

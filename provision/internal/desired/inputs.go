@@ -31,17 +31,7 @@ type Inputs struct {
 	Only func(name string) bool
 	// Leaving names the masters that are being removed. Cluster does not contain them.
 	Leaving []string
-	Releases
-	// Machine returns a host's CPU cores and memory in bytes, or 0 if they are unknown. If it is nil, kubelets
-	// reserve nothing.
-	Machine func(name string) (cores int, memory int64)
-	// Run returns the ID of the current run, which is written to hosts. It may be nil, and returns
-	// "" until the run has an ID.
-	Run func() string
-}
 
-// Releases controls which program versions a host gets, and how its installed files are checked.
-type Releases struct {
 	// Verify means that the digests of all installed files are checked.
 	Verify bool
 	// Installed returns the version of a program on a cluster member, and the digest of the download that it came
@@ -58,6 +48,13 @@ type Releases struct {
 	Declared *inventory.Cluster
 	// Controller is the binary for drover's controller. Without a Path, only masters that have a controller keep one.
 	Controller resource.Binary
+
+	// Machine returns a host's CPU cores and memory in bytes, or 0 if they are unknown. If it is nil, kubelets
+	// reserve nothing.
+	Machine func(name string) (cores int, memory int64)
+	// Run returns the ID of the current run, which is written to hosts. It may be nil, and returns
+	// "" until the run has an ID.
+	Run func() string
 }
 
 // Joins are the machines that join the cluster, and what must be removed first.

@@ -49,10 +49,8 @@ func input(t *testing.T) operation.Input {
 	}
 	in.Desired = desired.Inputs{
 		Cluster: c, Lock: artifact.Lock{Files: map[string]string{}}, Bundle: bundle, CalicoManifest: calico,
-		Releases: desired.Releases{
-			Upgrade: true, Declared: c,
-			Installed: func(_, _ string) (string, string) { return "0.0.1", "" },
-		},
+		Upgrade: true, Declared: c,
+		Installed:   func(_, _ string) (string, string) { return "0.0.1", "" },
 		Now:         time.Now,
 		Unreachable: func(name string) bool { return in.Unreachable[name] != nil },
 	}
