@@ -132,7 +132,7 @@ func (a *api) server(h *Host, port string, handler http.Handler, cert, ca string
 	if s := a.servers[h.Address+":"+port]; s != nil {
 		return s, nil
 	}
-	settings := servingTLS(h, cert, ca)
+	settings := h.servingTLS(cert, ca)
 	if _, err := settings(nil); err != nil {
 		return nil, err
 	}

@@ -9,13 +9,13 @@ import (
 
 // StopControllers simulates that no kube-controller-manager leads, or that one does again. The taints that it
 // has set stay meanwhile.
-func (cp *controlPlane) StopControllers(stopped bool) {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
-	for key, node := range cp.api.objects[nodes] {
-		cp.api.objects[nodes][key] = cp.api.withCordonTaint(node)
+func (f *Fleet) StopControllers(stopped bool) {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	for key, node := range f.api.objects[nodes] {
+		f.api.objects[nodes][key] = f.api.withCordonTaint(node)
 	}
-	cp.api.noControllers.Store(stopped)
+	f.api.noControllers.Store(stopped)
 }
 
 // withCordonTaint returns a Node with the taint that the controller manager keeps on it while it is cordoned.

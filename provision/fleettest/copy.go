@@ -27,7 +27,7 @@ func (h *Host) NewMachineID() {
 }
 
 // showAddress simulates `ip -o address show to ADDRESS`.
-func (h inspected) showAddress(_ *hosttest.State, c hosttest.Call) host.Result {
+func (h *Host) showAddress(_ *hosttest.State, c hosttest.Call) host.Result {
 	if at := c.Argv[1]; at == h.Address || at == h.SecondAddress.Load() {
 		return host.Result{Stdout: []byte("2: eth0    inet " + at + "/16 scope global eth0\n")}
 	}
@@ -42,9 +42,9 @@ func nodeIP(s *hosttest.State) string {
 }
 
 // isVacated reports whether the only machine with an address was supplanted, and is off or reset.
-func isVacated(ms *machines, address string) bool {
-	ms.mu.Lock()
-	defer ms.mu.Unlock()
-	return slices.ContainsFunc(ms.supplanted, func(h *Host) bool { return h.Address == address && !h.joined.Load() }) &&
-		!slices.ContainsFunc(ms.Hosts, func(h *Host) bool { return h.Address == address })
+func (f *Fleet) isVacated(address string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.ContainsFunc(f.supplanted, func(h *Host) bool { return h.Address == address && !h.joined.Load() }) &&
+		!slices.ContainsFunc(f.Hosts, func(h *Host) bool { return h.Address == address })
 }

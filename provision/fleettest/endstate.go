@@ -18,14 +18,14 @@ import (
 // End returns the state of all hosts and API objects as text, for comparing the results of runs. It
 // omits what differs between equivalent clusters: keys, serial numbers, times, start counts and
 // lock records. Certificates are reduced to their names and usages.
-func (ms *machines) End() string {
+func (f *Fleet) End() string {
 	var out strings.Builder
-	for _, h := range ms.Hosts {
+	for _, h := range f.Hosts {
 		for _, line := range h.Holds() {
 			fmt.Fprintln(&out, h.Name, line)
 		}
 	}
-	for _, object := range ms.Objects() {
+	for _, object := range f.Objects() {
 		fmt.Fprintln(&out, "cluster", object)
 	}
 	return out.String()
@@ -121,11 +121,11 @@ func certificate(text string) string {
 
 // Objects returns a line for each API object. It includes the labels, taints and cordon of a Node,
 // and the node of a pod.
-func (cp *controlPlane) Objects() []string {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
+func (f *Fleet) Objects() []string {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
 	var out []string
-	for k, objects := range cp.api.objects {
+	for k, objects := range f.api.objects {
 		for name, o := range objects {
 			if data, _ := o["data"].(object); name == "kube-system/drover-bgp-mesh" { // random, so only its length counts
 				o = maps.Clone(o)
@@ -165,10 +165,10 @@ func SpecDigest(o map[string]any) string {
 }
 
 // UID returns the UID of the cluster-scoped object with this kind (of) and name, or "" if it does not exist.
-func (cp *controlPlane) UID(of, name string) string {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
-	for k, objects := range cp.api.objects {
+func (f *Fleet) UID(of, name string) string {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	for k, objects := range f.api.objects {
 		if o := objects["/"+name]; k.kind == of && o != nil {
 			uid, _ := metadata(o)["uid"].(string)
 			return uid

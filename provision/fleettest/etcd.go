@@ -52,11 +52,11 @@ func member(address string, port int) string {
 }
 
 // StopEtcd stops a host's etcd. It does not restart by itself.
-func (ms *machines) StopEtcd(name string) { ms.StopFormerEtcd(ms.Host(name)) }
+func (f *Fleet) StopEtcd(name string) { f.StopFormerEtcd(f.Host(name)) }
 
 // StopFormerEtcd is like StopEtcd, but takes the machine itself. That also works for an old machine whose name
 // Fleet.Supplant has given to a new one.
-func (cp *controlPlane) StopFormerEtcd(h *Host) {
+func (f *Fleet) StopFormerEtcd(h *Host) {
 	h.Machine.Edit(func(s *hosttest.State) {
 		u := s.Units[manifests.EtcdUnit]
 		u.Active = false
@@ -156,9 +156,9 @@ func (e *etcds) list() []etcdMember {
 }
 
 // EtcdMembers returns the sorted member names. Learners appear as "NAME (learner)".
-func (cp *controlPlane) EtcdMembers() []string {
+func (f *Fleet) EtcdMembers() []string {
 	var out []string
-	for _, m := range cp.etcds.list() {
+	for _, m := range f.etcds.list() {
 		name := m.name
 		if m.learner {
 			name += " (learner)"
@@ -170,18 +170,18 @@ func (cp *controlPlane) EtcdMembers() []string {
 }
 
 // EtcdChanges describes the membership changes so far.
-func (cp *controlPlane) EtcdChanges() []string {
-	cp.etcds.mu.Lock()
-	defer cp.etcds.mu.Unlock()
-	return slices.Clone(cp.etcds.changes)
+func (f *Fleet) EtcdChanges() []string {
+	f.etcds.mu.Lock()
+	defer f.etcds.mu.Unlock()
+	return slices.Clone(f.etcds.changes)
 }
 
 // StrikeEtcd calls do after the n-th membership change from now has taken effect. The client gets
 // no response to that change.
-func (cp *controlPlane) StrikeEtcd(n int, do func()) {
-	cp.etcds.mu.Lock()
-	defer cp.etcds.mu.Unlock()
-	cp.etcds.due, cp.etcds.struck = n, do
+func (f *Fleet) StrikeEtcd(n int, do func()) {
+	f.etcds.mu.Lock()
+	defer f.etcds.mu.Unlock()
+	f.etcds.due, f.etcds.struck = n, do
 }
 
 // changed applies the membership change do and logs it as what. It returns an error without a quorum, and fails the

@@ -94,7 +94,7 @@ func (e *etcd) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse, 
 	if _, ok := e.quorum(e.list()); !ok {
 		return nil, rpctypes.ErrGRPCTimeout
 	}
-	return &pb.RangeResponse{Header: e.header(), Kvs: storedSecrets(e.host, string(r.Key))}, nil
+	return &pb.RangeResponse{Header: e.header(), Kvs: e.host.storedSecrets(string(r.Key))}, nil
 }
 
 // HashKV returns the same hash on all members, except those of PartEtcd.
@@ -111,10 +111,10 @@ func (e *etcd) HashKV(context.Context, *pb.HashKVRequest) (*pb.HashKVResponse, e
 }
 
 // PartEtcd gives a master's member other data than the rest, for good.
-func (cp *controlPlane) PartEtcd(name string) { cp.etcds.apart.Store(name, true) }
+func (f *Fleet) PartEtcd(name string) { f.etcds.apart.Store(name, true) }
 
 // EtcdHashes returns how many hashes the members were asked for.
-func (cp *controlPlane) EtcdHashes() int64 { return cp.etcds.hashed.Load() }
+func (f *Fleet) EtcdHashes() int64 { return f.etcds.hashed.Load() }
 
 // change applies a membership change. It returns an error if there is no quorum, and fails the test if the
 // change breaks the quorum. If the test has scheduled a fault for this change (strike), change triggers it

@@ -27,8 +27,8 @@ type etcdSpace struct {
 const emptyDatabase = 1 << 20
 
 // FillEtcd fills the members' databases with objects and history, in bytes. The first member raises the alarms.
-func (cp *controlPlane) FillEtcd(objects, history int64, alarms ...pb.AlarmType) {
-	members, s := cp.etcds.list(), &cp.etcds.space
+func (f *Fleet) FillEtcd(objects, history int64, alarms ...pb.AlarmType) {
+	members, s := f.etcds.list(), &f.etcds.space
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.objects, s.history, s.files, s.alarms = objects, history, map[uint64]int64{}, nil

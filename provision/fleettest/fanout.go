@@ -95,8 +95,8 @@ func peerURL(script string) (*url.URL, bool) {
 }
 
 // downloadFromPeer simulates the download of a release from another host.
-func (ms *machines) downloadFromPeer(from *url.URL, sum string) host.Result {
-	for _, h := range ms.Hosts {
+func (f *Fleet) downloadFromPeer(from *url.URL, sum string) host.Result {
+	for _, h := range f.Hosts {
 		if h.Address != from.Hostname() || !h.copies.has(from.Path) || path.Base(from.Path) != sum {
 			continue
 		}

@@ -28,23 +28,23 @@ type savedHost struct {
 }
 
 // Save takes a snapshot of the hosts, the API objects and the etcd members.
-func (ms *machines) Save() Saved {
+func (f *Fleet) Save() Saved {
 	var s Saved
-	for _, h := range ms.Machines() {
+	for _, h := range f.Machines() {
 		s.hosts = append(s.hosts, savedHost{h.Machine.State(), h.joined.Load(), h.serves.Load(), h.dead.Load(), h.etcdRuns.Load(), h.wiped.Load()})
 	}
-	s.members, s.format = ms.etcds.list(), ms.etcds.format.save()
-	ms.api.mu.Lock()
-	defer ms.api.mu.Unlock()
-	s.objects, s.last = cloned(ms.api.objects), ms.api.last
+	s.members, s.format = f.etcds.list(), f.etcds.format.save()
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	s.objects, s.last = cloned(f.api.objects), f.api.last
 	return s
 }
 
 // Restore resets the fleet to a snapshot, and clears its faults and recorded operations. No drover
 // may be running.
-func (ms *machines) Restore(s Saved) {
-	ms.api.close()
-	for i, h := range ms.Machines() {
+func (f *Fleet) Restore(s Saved) {
+	f.api.close()
+	for i, h := range f.Machines() {
 		h.Server.Settle()
 		h.Machine.Restore(s.hosts[i].state)
 		h.joined.Store(s.hosts[i].joined)
@@ -53,23 +53,23 @@ func (ms *machines) Restore(s Saved) {
 		h.dead.Store(s.hosts[i].dead)
 		h.wiped.Store(s.hosts[i].wiped)
 	}
-	ms.etcds.format.restore(s.format)
-	ms.etcds.mu.Lock()
-	ms.etcds.members, ms.etcds.changes = slices.Clone(s.members), nil
-	ms.etcds.due = 0
-	ms.etcds.lead.Store(0)
-	ms.etcds.mu.Unlock()
-	ms.api.mu.Lock()
-	defer ms.api.mu.Unlock()
-	ms.api.objects, ms.api.last = cloned(s.objects), s.last
-	ms.api.writes, ms.api.fault = 0, hosttest.Fault{}
+	f.etcds.format.restore(s.format)
+	f.etcds.mu.Lock()
+	f.etcds.members, f.etcds.changes = slices.Clone(s.members), nil
+	f.etcds.due = 0
+	f.etcds.lead.Store(0)
+	f.etcds.mu.Unlock()
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	f.api.objects, f.api.last = cloned(s.objects), s.last
+	f.api.writes, f.api.fault = 0, hosttest.Fault{}
 }
 
 // Machines returns the hosts of the inventory, followed by the old machines that Fleet.Supplant replaced.
-func (ms *machines) Machines() []*Host {
-	ms.mu.Lock()
-	defer ms.mu.Unlock()
-	return slices.Concat(ms.Hosts, ms.supplanted)
+func (f *Fleet) Machines() []*Host {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Concat(f.Hosts, f.supplanted)
 }
 
 // cloned copies the maps but shares the objects.
@@ -82,44 +82,44 @@ func cloned(objects map[kind]map[string]object) map[kind]map[string]object {
 }
 
 // Writes returns the number of write requests to the API since the last Restore.
-func (cp *controlPlane) Writes() int {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
-	return cp.api.writes
+func (f *Fleet) Writes() int {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	return f.api.writes
 }
 
 // InjectWrite injects a fault into write request number fault.N from now, or into the first whose "METHOD PATH"
 // contains fault.Match. A fault that cuts connections cuts SSH to all masters, because requests are tunneled
 // through them.
-func (cp *controlPlane) InjectWrite(fault hosttest.Fault) {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
+func (f *Fleet) InjectWrite(fault hosttest.Fault) {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
 	if fault.N > 0 {
-		fault.N += cp.api.writes
+		fault.N += f.api.writes
 	}
-	cp.api.fault = fault
+	f.api.fault = fault
 }
 
 // DeadWebhook simulates an unreachable admission webhook for patches, including dry runs, whose URL
 // contains path. "" turns it off.
-func (cp *controlPlane) DeadWebhook(path string) {
-	if cp.api.webhook.Store(nil); path != "" {
-		cp.api.webhook.Store(&path)
+func (f *Fleet) DeadWebhook(path string) {
+	if f.api.webhook.Store(nil); path != "" {
+		f.api.webhook.Store(&path)
 	}
 }
 
 // Watch registers a function that is called with "METHOD PATH" before each API request is handled.
 // Tests use it to provoke races.
-func (cp *controlPlane) Watch(notify func(request string)) { cp.api.watcher.Store(&notify) }
+func (f *Fleet) Watch(notify func(request string)) { f.api.watcher.Store(&notify) }
 
 // ClearFaults removes all pending faults of the hosts and the API.
-func (ms *machines) ClearFaults() {
-	for _, h := range ms.Hosts {
+func (f *Fleet) ClearFaults() {
+	for _, h := range f.Hosts {
 		h.Machine.ClearFaults()
 	}
-	ms.api.mu.Lock()
-	defer ms.api.mu.Unlock()
-	ms.api.fault = hosttest.Fault{}
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	f.api.fault = hosttest.Fault{}
 }
 
 // due counts a write request and returns its fault, if any.
@@ -163,15 +163,15 @@ func (a *api) strike(fault hosttest.Fault, w http.ResponseWriter, r *http.Reques
 }
 
 // RefuseAPI makes a master's API server refuse connections, although its unit is active.
-func (ms *machines) RefuseAPI(master string) {
-	h := ms.Host(master)
+func (f *Fleet) RefuseAPI(master string) {
+	h := f.Host(master)
 	h.serves.Store(false)
-	ms.api.forget(h.Address)
+	f.api.forget(h.Address)
 }
 
 // StopAPI is like RefuseAPI, but does not wait for running requests to be cut off.
-func (ms *machines) StopAPI(name string) {
-	h := ms.Host(name)
+func (f *Fleet) StopAPI(name string) {
+	h := f.Host(name)
 	h.serves.Store(false)
-	go ms.api.forget(h.Address)
+	go f.api.forget(h.Address)
 }

@@ -40,7 +40,8 @@ type Config struct {
 type Fleet struct {
 	Dir  string // contains the inventory
 	Home string // $HOME of the drover process
-	machines
+	// Hosts are in the inventory's order, masters first.
+	Hosts   []*Host
 	BigIPs  []*BigIP
 	KeyFile string // the SSH key for root
 	// Settings is extra HCL for the inventory, and Artifacts is extra HCL for the inventory's artifacts block. The
@@ -58,29 +59,19 @@ type Fleet struct {
 	dropped   []string
 	sshConfig []string // ssh_config entries for machines that are not in the inventory
 
-}
+	api   *api
+	etcds *etcds
+	muted atomic.Pointer[func()] // set by Mute while pods are unreachable
 
-// machines are the simulated hosts and the control plane that runs on them.
-type machines struct {
-	// Hosts are in the inventory's order, masters first.
-	Hosts []*Host
-	controlPlane
-	muted      atomic.Pointer[func()] // set by Mute while pods are unreachable
 	mu         sync.Mutex
 	byName     map[string]*Host
 	supplanted []*Host // still running after another machine took their name
 }
 
-// controlPlane is the simulated Kubernetes API and etcd cluster.
-type controlPlane struct {
-	api   *api
-	etcds *etcds
-}
-
 // New creates a fleet of empty hosts, and runs `artifacts lock` with the given drover binary.
 func New(tb testing.TB, binary string, conf Config) *Fleet {
 	tb.Helper()
-	f := &Fleet{Dir: tb.TempDir(), Home: tb.TempDir(), tb: tb, conf: conf, machines: machines{byName: map[string]*Host{}}}
+	f := &Fleet{Dir: tb.TempDir(), Home: tb.TempDir(), tb: tb, conf: conf, byName: map[string]*Host{}}
 	f.api, f.etcds = newAPI(f), &etcds{fleet: f}
 	if err := f.makeKey(); err != nil {
 		tb.Fatal(err)
@@ -174,18 +165,18 @@ func (f *Fleet) addSSHConfig(h *Host) {
 
 // PowerOffFormer powers off a machine that Supplant returned. Its Node's Ready condition becomes
 // Unknown.
-func (cp *controlPlane) PowerOffFormer(old *Host) {
+func (f *Fleet) PowerOffFormer(old *Host) {
 	old.joined.Store(false)
 	old.Server.Vanish(true)
 	old.stopControlPlane()
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
-	if o := cp.api.objects[nodes]["/"+old.Name]; o != nil {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	if o := f.api.objects[nodes]["/"+old.Name]; o != nil {
 		silent := maps.Clone(o)
 		status, _ := o["status"].(object)
 		silent["status"] = maps.Clone(status)
 		silent["status"].(object)["conditions"] = []any{object{"type": "Ready", "status": "Unknown"}}
-		cp.api.objects[nodes]["/"+old.Name] = silent
+		f.api.objects[nodes]["/"+old.Name] = silent
 	}
 }
 
@@ -207,10 +198,10 @@ func (f *Fleet) replaceHost(old *Host, address string) {
 }
 
 // Host returns the host with this name, or nil.
-func (ms *machines) Host(name string) *Host {
-	ms.mu.Lock()
-	defer ms.mu.Unlock()
-	return ms.byName[name]
+func (f *Fleet) Host(name string) *Host {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.byName[name]
 }
 
 // Command returns a drover command that uses the fleet's inventory and home directory.
@@ -225,8 +216,8 @@ func (f *Fleet) Command(binary string, args ...string) *exec.Cmd {
 func (f *Fleet) Controller() string { return filepath.Join(f.Home, "controller") }
 
 // Forget clears the recorded operations of all hosts.
-func (ms *machines) Forget() {
-	for _, h := range ms.Hosts {
+func (f *Fleet) Forget() {
+	for _, h := range f.Hosts {
 		h.Machine.Forget()
 	}
 }
@@ -250,7 +241,7 @@ func each[T any](f *Fleet, of func(*Host) T) []T {
 }
 
 // Requests returns the number of API requests so far.
-func (cp *controlPlane) Requests() int64 { return cp.api.requests.Load() }
+func (f *Fleet) Requests() int64 { return f.api.requests.Load() }
 
 func (f *Fleet) add(name, address string, master bool) {
 	h := newHost(f, name, address, master)

@@ -26,7 +26,7 @@ func healthPorts() map[uint16]string {
 }
 
 // tunnelFrom handles the port forwarding of a host: its units reply on their health ports while they are active.
-func tunnelFrom(h *Host) func(context.Context, string) (net.Conn, error) {
+func (h *Host) tunnelFrom() func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		to, err := netip.ParseAddrPort(addr)
 		if err != nil || !to.Addr().IsLoopback() || healthPorts()[to.Port()] == "" {

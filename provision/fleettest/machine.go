@@ -40,16 +40,7 @@ type Host struct {
 	generation int    // number of earlier machines with this name
 	former     string // the UID of the previous machine's Node
 
-	fleet *Fleet
-	status
-
-	copies // the release files that it serves to other hosts
-	puppetAgent
-	probe answer // the cached output of the last probe script
-}
-
-// status is what a simulated host and its services are doing.
-type status struct {
+	fleet      *Fleet
 	etcdRuns   atomic.Bool  // its etcd is up
 	joined     atomic.Bool  // its kubelet runs and has its certificate
 	serves     atomic.Bool  // its API server runs
@@ -64,6 +55,10 @@ type status struct {
 	runsDNS    atomic.Bool  // a CoreDNS pod runs there, which is not so by default: see PlaceDNS
 	late       atomic.Int32 // number of queries that still find no routes to other nodes' pods
 	far        atomic.Bool  // it reaches the other hosts through a gateway
+
+	copies // the release files that it serves to other hosts
+	puppetAgent
+	probe answer // the cached output of the last probe script
 }
 
 // The hardware of every simulated machine.
@@ -78,9 +73,9 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	h := &Host{Name: name, Address: address, Master: master, fleet: f}
 	m := hosttest.New(f.tb, name)
 	h.Machine, h.puppetAgent = m, puppetAgent{host: h}
-	m.HandleScript("# drover probe", inspected{h}.probed)
-	m.HandleScript("# drover survey", inspected{h}.surveyed)
-	m.HandleScript("# drover measure", inspected{h}.measured)
+	m.HandleScript("# drover probe", h.probed)
+	m.HandleScript("# drover survey", h.surveyed)
+	m.HandleScript("# drover measure", h.measured)
 	m.HandleScript("# drover bundle", bundle)
 	m.HandleScript("# drover trust", bundle)
 	m.HandleScript("# drover puppet look", h.puppetProbe)
@@ -125,8 +120,8 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle("systemctl", h.systemctl)
 	m.Handle("journalctl", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("install", install)
-	m.Handle("ip", inspected{h}.routes)
-	m.Handle("drover-address", inspected{h}.showAddress)
+	m.Handle("ip", h.routes)
+	m.Handle("drover-address", h.showAddress)
 	m.Handle(manifests.ControllerProgram, h.askThrough)
 	m.Handle("drover-pull", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("drover-join", h.join)
@@ -143,7 +138,7 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 		return host.Result{Stdout: []byte("NRestarts=0\nExecMainStartTimestampMonotonic=1000000\nuptime=86400.00\n")}
 	})
 	m.Handle("drover-etcd-snapshot-read", readSnapshot)
-	conf := hosttest.Config{Keys: []ssh.PublicKey{f.key}, Latency: f.conf.Latency, Bandwidth: f.conf.Bandwidth, Tunnel: tunnelFrom(h)}
+	conf := hosttest.Config{Keys: []ssh.PublicKey{f.key}, Latency: f.conf.Latency, Bandwidth: f.conf.Bandwidth, Tunnel: h.tunnelFrom()}
 	if f.conf.Host != nil {
 		f.conf.Host(name, &conf)
 	}
@@ -176,7 +171,7 @@ func (f *Fleet) tunnel(ctx context.Context, addr string) (net.Conn, error) {
 			return conn, err
 		}
 	}
-	if f.podUnreachable(to) || isVacated(&f.machines, to) {
+	if f.podUnreachable(to) || f.isVacated(to) {
 		return nil, errNoAnswer
 	}
 	near, far := net.Pipe()

@@ -46,11 +46,11 @@ type Pod struct {
 }
 
 // Run creates running pods.
-func (cp *controlPlane) Run(list ...Pod) {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
+func (f *Fleet) Run(list ...Pod) {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
 	for _, p := range list {
-		cp.api.run(p)
+		f.api.run(p)
 	}
 }
 
@@ -97,42 +97,42 @@ func (a *api) put(k kind, key string, o object) {
 }
 
 // Budget creates a PodDisruptionBudget for a ReplicaSet, with this many allowed disruptions.
-func (cp *controlPlane) Budget(namespace, name, set string, allowed int) {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
-	cp.api.put(budgets, namespace+"/"+name, object{"kind": "PodDisruptionBudget", "apiVersion": "policy/v1",
+func (f *Fleet) Budget(namespace, name, set string, allowed int) {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	f.api.put(budgets, namespace+"/"+name, object{"kind": "PodDisruptionBudget", "apiVersion": "policy/v1",
 		"metadata": object{"name": name, "namespace": namespace},
 		"spec":     object{"minAvailable": 1, "selector": object{"matchLabels": object{"app": set}}},
 		"status":   object{"disruptionsAllowed": allowed, "currentHealthy": 1 + allowed, "desiredHealthy": 1, "expectedPods": 1 + allowed}})
 }
 
 // Peer creates the BGPPeer that drover would create for a BIG-IP.
-func (cp *controlPlane) Peer(bigip string, password bool) {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
+func (f *Fleet) Peer(bigip string, password bool) {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
 	name, spec := "drover-"+bigip, object{"peerIP": "10.90.9.5", "asNumber": 64512}
 	if password {
 		spec["password"] = object{"secretKeyRef": object{"name": "drover-bgp", "key": bigip}}
 	}
-	cp.api.put(peers, "/"+name, object{"kind": "BGPPeer", "apiVersion": peers.groupVersion(), "spec": spec,
+	f.api.put(peers, "/"+name, object{"kind": "BGPPeer", "apiVersion": peers.groupVersion(), "spec": spec,
 		"metadata": object{"name": name, "labels": object{"app.kubernetes.io/managed-by": "drover", "app.kubernetes.io/part-of": "calico"}}})
 }
 
 // RequestCertificate creates a kubelet's request for a serving certificate.
-func (cp *controlPlane) RequestCertificate(node string) {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
-	cp.api.put(requests, "/csr-"+node, object{"kind": "CertificateSigningRequest", "apiVersion": "certificates.k8s.io/v1",
+func (f *Fleet) RequestCertificate(node string) {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	f.api.put(requests, "/csr-"+node, object{"kind": "CertificateSigningRequest", "apiVersion": "certificates.k8s.io/v1",
 		"metadata": object{"name": "csr-" + node, "uid": "csr-" + node},
 		"spec":     object{"username": "system:node:" + node, "signerName": "kubernetes.io/kubelet-serving", "usages": []any{"server auth"}}})
 }
 
 // Pods returns the node of each pod, by namespace/name.
-func (cp *controlPlane) Pods() map[string]string {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
+func (f *Fleet) Pods() map[string]string {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
 	out := map[string]string{}
-	for key, o := range cp.api.objects[pods] {
+	for key, o := range f.api.objects[pods] {
 		spec, _ := o["spec"].(object)
 		out[key], _ = spec["nodeName"].(string)
 	}
@@ -140,11 +140,11 @@ func (cp *controlPlane) Pods() map[string]string {
 }
 
 // Nodes returns the state of each Node: "cordoned", "excluded" (from load balancing), both, or "".
-func (ms *machines) Nodes() map[string]string {
-	ms.api.mu.Lock()
-	defer ms.api.mu.Unlock()
+func (f *Fleet) Nodes() map[string]string {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
 	out := map[string]string{}
-	for _, o := range ms.api.objects[nodes] {
+	for _, o := range f.api.objects[nodes] {
 		name, _ := metadata(o)["name"].(string)
 		spec, _ := o["spec"].(object)
 		labels, _ := metadata(o)["labels"].(object)
@@ -152,7 +152,7 @@ func (ms *machines) Nodes() map[string]string {
 		if spec["unschedulable"] == true {
 			words = append(words, "cordoned")
 		}
-		if h := ms.Host(name); labels["node.kubernetes.io/exclude-from-external-load-balancers"] != nil && (h == nil || !h.Master) {
+		if h := f.Host(name); labels["node.kubernetes.io/exclude-from-external-load-balancers"] != nil && (h == nil || !h.Master) {
 			words = append(words, "excluded")
 		}
 		out[name] = strings.Join(words, " ")
@@ -176,27 +176,27 @@ func (f *Fleet) DropKnown(name string) {
 
 // PowerOff makes a host unreachable and stops its services. If it had joined the cluster, it now counts as dead:
 // its Node stays, with the Ready condition Unknown.
-func (ms *machines) PowerOff(name string) {
-	h := ms.Host(name)
+func (f *Fleet) PowerOff(name string) {
+	h := f.Host(name)
 	h.dead.Store(h.joined.Swap(false))
 	h.Server.Vanish(true)
 	h.stopControlPlane()
 }
 
 // PowerOn boots a host with its disk intact. A kubelet that had joined becomes Ready again.
-func (ms *machines) PowerOn(name string) {
-	h := ms.Host(name)
+func (f *Fleet) PowerOn(name string) {
+	h := f.Host(name)
 	h.joined.Store(h.dead.Swap(false))
 	h.Server.Vanish(false)
 	// An API server only works while its host is an etcd member.
-	member := h.Master && slices.ContainsFunc(ms.etcds.list(), func(m etcdMember) bool { return m.host == h })
+	member := h.Master && slices.ContainsFunc(f.etcds.list(), func(m etcdMember) bool { return m.host == h })
 	h.etcdRuns.Store(member)
 	h.serves.Store(member)
 }
 
 // StopKubelet stops a host's kubelet and pods. The host stays reachable.
-func (ms *machines) StopKubelet(name string) {
-	h := ms.Host(name)
+func (f *Fleet) StopKubelet(name string) {
+	h := f.Host(name)
 	h.dead.Store(h.joined.Swap(false))
 	h.Machine.Edit(func(s *hosttest.State) {
 		u := s.Units[manifests.KubeletUnit]
@@ -206,13 +206,13 @@ func (ms *machines) StopKubelet(name string) {
 }
 
 // ResumeHeartbeats makes a stopped kubelet's Node Ready again.
-func (ms *machines) ResumeHeartbeats(name string) {
-	h := ms.Host(name)
+func (f *Fleet) ResumeHeartbeats(name string) {
+	h := f.Host(name)
 	h.joined.Store(h.dead.Swap(false))
 }
 
 // ReportNotReady makes a host's kubelet report NotReady.
-func (ms *machines) ReportNotReady(name string) { ms.Host(name).notReady.Store(true) }
+func (f *Fleet) ReportNotReady(name string) { f.Host(name).notReady.Store(true) }
 
 // life simulates the script that reports whether a kubelet still runs on a machine that is being removed.
 func life(s *hosttest.State, c hosttest.Call) host.Result {
@@ -389,10 +389,10 @@ func (h *Host) wipe(s *hosttest.State, bare hosttest.State) host.Result {
 }
 
 // Clear deletes the pods, ReplicaSets and budgets that Run and Budget have created.
-func (cp *controlPlane) Clear() {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
-	delete(cp.api.objects, pods)
-	delete(cp.api.objects, sets)
-	maps.DeleteFunc(cp.api.objects[budgets], func(_ string, o object) bool { return metadata(o)["managedFields"] == nil })
+func (f *Fleet) Clear() {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	delete(f.api.objects, pods)
+	delete(f.api.objects, sets)
+	maps.DeleteFunc(f.api.objects[budgets], func(_ string, o object) bool { return metadata(o)["managedFields"] == nil })
 }

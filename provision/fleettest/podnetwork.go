@@ -23,11 +23,11 @@ var errNoAnswer = errors.New("connect: no route to host")
 
 // Mute makes all pods unreachable. The callback asked runs on each connection attempt. Mute(nil) makes the
 // pods reachable again.
-func (ms *machines) Mute(asked func()) { ms.muted.Store(&asked) }
+func (f *Fleet) Mute(asked func()) { f.muted.Store(&asked) }
 
 // podUnreachable reports whether address belongs to a pod and Mute is in effect.
-func (ms *machines) podUnreachable(address string) bool {
-	asked := ms.muted.Load()
+func (f *Fleet) podUnreachable(address string) bool {
+	asked := f.muted.Load()
 	if at, err := netip.ParseAddr(address); err != nil || !podNet.Contains(at) || asked == nil || *asked == nil {
 		return false
 	}
@@ -36,34 +36,34 @@ func (ms *machines) podUnreachable(address string) bool {
 }
 
 // AddNetworkPolicy creates a Calico GlobalNetworkPolicy that selects all pods.
-func (cp *controlPlane) AddNetworkPolicy(name string) {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
-	for _, k := range cp.api.kinds() {
+func (f *Fleet) AddNetworkPolicy(name string) {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	for _, k := range f.api.kinds() {
 		if k.kind == "GlobalNetworkPolicy" {
-			cp.api.put(k, "/"+name, object{"kind": k.kind, "apiVersion": k.groupVersion(), "metadata": object{"name": name}})
+			f.api.put(k, "/"+name, object{"kind": k.kind, "apiVersion": k.groupVersion(), "metadata": object{"name": name}})
 		}
 	}
 }
 
 // Annotations returns the annotations of a Node.
-func (cp *controlPlane) Annotations(name string) map[string]any {
-	cp.api.mu.Lock()
-	defer cp.api.mu.Unlock()
-	notes, _ := metadata(cp.api.objects[nodes]["/"+name])["annotations"].(object)
+func (f *Fleet) Annotations(name string) map[string]any {
+	f.api.mu.Lock()
+	defer f.api.mu.Unlock()
+	notes, _ := metadata(f.api.objects[nodes]["/"+name])["annotations"].(object)
 	return notes
 }
 
 // DelayRoutes makes the named host show no routes to the pods on other hosts, for the given number of `ip route`
 // calls.
-func (ms *machines) DelayRoutes(name string, queries int) { ms.Host(name).late.Store(int32(queries)) }
+func (f *Fleet) DelayRoutes(name string, queries int) { f.Host(name).late.Store(int32(queries)) }
 
 // PutBehindGateway makes `ip route` on the host show a gateway between it and all others.
 func (h *Host) PutBehindGateway() { h.far.Store(true) }
 
 // routes simulates `ip route`. While DelayRoutes withholds the routes, the Node must be excluded from load
 // balancing, or it would receive service traffic that it cannot forward. Otherwise the test fails.
-func (h inspected) routes(_ *hosttest.State, c hosttest.Call) host.Result {
+func (h *Host) routes(_ *hosttest.State, c hosttest.Call) host.Result {
 	if h.far.Load() && slices.Contains(c.Argv, "main") {
 		return host.Result{Stdout: []byte("default via 10.64.0.254 dev eth0 \n")}
 	}
@@ -76,7 +76,7 @@ func (h inspected) routes(_ *hosttest.State, c hosttest.Call) host.Result {
 	text := ""
 	for i, other := range h.fleet.Hosts {
 		switch {
-		case other == h.Host:
+		case other == h:
 			text += fmt.Sprintf("blackhole %s \n", blockOf(i))
 		case other.joined.Load():
 			text += fmt.Sprintf("%s via %s dev eth0 \n", blockOf(i), other.Address)

@@ -24,7 +24,7 @@ type answer struct {
 
 // probed simulates the read-only script with which drover inspects a host. It extracts the requested files,
 // units and sysctls from the script, and prints their state.
-func (h inspected) probed(s *hosttest.State, c hosttest.Call) host.Result {
+func (h *Host) probed(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	a := &h.probe
 	if !h.Firewall.isWell() || h.Full.Load() || strings.Contains(script, asksClock) { // the cache is neither used nor filled
@@ -85,7 +85,7 @@ func words(body, before, after string) []string {
 }
 
 // probeOutput returns what the probe script would print on a real host in state s.
-func (h inspected) probeOutput(s *hosttest.State, script string) ([]byte, error) {
+func (h *Host) probeOutput(s *hosttest.State, script string) ([]byte, error) {
 	sections, err := probeSections(script)
 	if err != nil {
 		return nil, err

@@ -21,7 +21,7 @@ func (p *probed) Probe(_ context.Context, c host.Cmd) (host.Result, error) {
 	if err != nil {
 		return host.Result{}, err
 	}
-	text, err := inspected{&Host{Name: "n"}}.probeOutput(&hosttest.State{}, string(script))
+	text, err := (&Host{Name: "n"}).probeOutput(&hosttest.State{}, string(script))
 	p.answer = string(text)
 	return host.Result{Stdout: text}, err
 }

@@ -21,7 +21,7 @@ import (
 
 // servingTLS returns the TLS settings of a master's API server or etcd. They are read again only after that unit was
 // started. cert and ca name files in the PKI directory.
-func servingTLS(h *Host, cert, ca string) func(*tls.ClientHelloInfo) (*tls.Config, error) {
+func (h *Host) servingTLS(cert, ca string) func(*tls.ClientHelloInfo) (*tls.Config, error) {
 	starts := &h.apiStarts
 	if cert != "apiserver" {
 		starts = &h.etcdStarts
@@ -86,7 +86,7 @@ func certificates(s *hosttest.State, name string) (text string, there bool) {
 }
 
 // storedSecrets returns what etcd has below dir: one Secret, encrypted with the first key of the master.
-func storedSecrets(h *Host, dir string) []*mvccpb.KeyValue {
+func (h *Host) storedSecrets(dir string) []*mvccpb.KeyValue {
 	if dir != "/registry/secrets/" {
 		return nil
 	}

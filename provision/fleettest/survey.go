@@ -13,7 +13,7 @@ import (
 
 // surveyed simulates the survey script, which gathers facts about a host's OS, hardware and disks for the preflight
 // checks. The answers describe a host that passes them. An empty section means that nothing was found.
-func (h inspected) surveyed(s *hosttest.State, c hosttest.Call) host.Result {
+func (h *Host) surveyed(s *hosttest.State, c hosttest.Call) host.Result {
 	var out strings.Builder
 	drove := "" // the section on what earlier drover runs left: here, the host's cluster membership
 	if _, member := s.Files[membership+"/cluster.drover"]; member {
@@ -56,7 +56,7 @@ type Trouble struct {
 }
 
 // disks returns the survey's section "disks". etcd has a disk of its own.
-func (h inspected) disks() string {
+func (h *Host) disks() string {
 	const root = " /dev/sda ext4 100000000 80000000 6400000 6000000 /\n"
 	const all = "/" + root + "/var" + root + "/opt" + root + "/var/lib/kubelet" + root + "/var/lib/containerd" + root +
 		"/var/lib/etcd /dev/sdb ext4 100000000 80000000 6400000 6000000 /var/lib/etcd\n"
@@ -70,7 +70,7 @@ func (h inspected) disks() string {
 const asksClock = "\nsection begin; "
 
 // vitals simulates the part of the survey that a probe runs.
-func (h inspected) vitals(script string) string {
+func (h *Host) vitals(script string) string {
 	const mark = "@@drover-survey@@ "
 	out := mark + "disks\n" + h.disks() + mark + "readonly\n"
 	if strings.Contains(script, asksClock) {
@@ -82,7 +82,7 @@ func (h inspected) vitals(script string) string {
 // measured simulates the script that measures a host for the capacity checks: a disk write takes 2 ms and a ping
 // 0.3 ms. The disk of a running etcd is skipped (section "live") unless the script forces the test. The sections
 // "before" and "after" are samples of /proc/stat.
-func (h inspected) measured(s *hosttest.State, c hosttest.Call) host.Result {
+func (h *Host) measured(s *hosttest.State, c hosttest.Call) host.Result {
 	script := string(c.Stdin)
 	var out strings.Builder
 	section := func(name, body string) { fmt.Fprintf(&out, "@@drover-measure@@ %s\n%s", name, body) }
@@ -102,6 +102,3 @@ func (h inspected) measured(s *hosttest.State, c hosttest.Call) host.Result {
 	section("end", "")
 	return host.Result{Stdout: []byte(out.String())}
 }
-
-// inspected answers the commands that only look at a host.
-type inspected struct{ *Host }
