@@ -2,21 +2,38 @@ package fleettest
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
-// startBegun simulates a script that starts a systemd unit and then writes the unit's InvocationID and the digest
-// of its inputs to a file. note is the rest of the script's echo command, in the form `TEXT" >FILE`. If keep is
-// true and the file already records the running invocation, the unit is not restarted. The inputs are the files and
-// binaries that the unit uses; the record shows a later run whether the unit is running with the current ones.
-func (h *Host) startBegun(s *hosttest.State, unit, note string, keep bool) host.Result {
-	text, file, _ := strings.Cut(note, `" >`)
+// startUnit simulates the script that starts a unit. Unless the unit is checked later, it records a digest of the
+// unit's inputs, the files and binaries that it uses, so that drover knows when a restart is needed.
+func (h *Host) startUnit(s *hosttest.State, c hosttest.Call) host.Result {
+	v := c.Header().Vars
+	if v["unit"] == manifests.KubeProxyUnit {
+		h.Firewall.NoProxyRules.Store(false)
+	}
+	if v["begun"] != "" {
+		return h.startBegun(s, v)
+	}
+	res := h.start(s, v["unit"], true)
+	if res.Exit != 0 || v["checked_later"] != "" {
+		return res
+	}
+	if err := s.Put(v["record"], v["inputs"]+"\n", 0o644, "root:root"); err != nil {
+		return host.Result{Exit: 1, Stderr: []byte(err.Error())}
+	}
+	return host.Result{Stdout: []byte("noted\n")}
+}
+
+// startBegun simulates a start that records the unit's InvocationID with the digest. With the variable keep, a unit
+// whose record has the running invocation is not restarted.
+func (h *Host) startBegun(s *hosttest.State, v map[string]string) host.Result {
+	unit, file, keep := v["unit"], v["record"], v["keep"] != ""
 	begun := func() string { // the file's content for the unit's current invocation
-		return strings.Replace(text, "$now", fmt.Sprintf("InvocationID=%d", s.Units[unit].Starts), 1) + "\n"
+		return fmt.Sprintf("%sInvocationID=%d %s\n", v["begun"], s.Units[unit].Starts, v["inputs"])
 	}
 	if keep && s.Units[unit].Active && s.Files[file].Content == begun() {
 		if unit == manifests.KubeletUnit {

@@ -19,7 +19,7 @@ func TestStartIsNoted(t *testing.T) {
 	for name, meanwhile := range map[string]func(*hosttest.Host){"kept": func(*hosttest.Host) {}, "rebooted": (*hosttest.Host).Reboot} {
 		t.Run(name, func(t *testing.T) {
 			h, m := &Host{Name: "m1"}, hosttest.New(t, "m1")
-			m.HandleScript("drover() {", h.wrappedScript)
+			m.HandleScript("# drover start", h.startUnit)
 			m.Edit(func(s *hosttest.State) {
 				if err := s.Put(manifests.UnitDir+"/"+manifests.APIServerUnit, "", 0o644, "root:root"); err != nil {
 					t.Fatal(err)

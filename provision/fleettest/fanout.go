@@ -61,15 +61,20 @@ func (c *copies) end(*hosttest.State, hosttest.Call) host.Result {
 }
 
 // install simulates the script that installs a release file and then offers it to other hosts. The file comes from
-// another host, from drover's upload (the file .sent), or else from the mirror. The script's text shows which.
-func (h *Host) install(s *hosttest.State, script string) host.Result {
-	dir, sum := between(script, "mkdir -p ", "\n"), between(script, `if [ "$sum" != `, " ]")
-	if from, ok := peerURL(script); ok {
+// another host, from drover's upload (the file .sent), or else from the mirror.
+func (h *Host) install(s *hosttest.State, c hosttest.Call) host.Result {
+	v := c.Header().Vars
+	dir, sum := v["dir"], v["wanted"]
+	if v["peer_url"] != "" {
+		from, err := url.Parse(v["peer_url"])
+		if err != nil {
+			return notSimulated(c)
+		}
 		delete(s.Files, path.Join(dir, ".sent"))
 		if res := h.fleet.downloadFromPeer(from, sum); res.Exit != 0 {
 			return res
 		}
-	} else if strings.Contains(script, "\nmv -T ../.sent .download\n") {
+	} else if v["sent"] != "" {
 		sent := path.Join(dir, ".sent")
 		f, there := s.Files[sent]
 		if !there || digest(f.Content) != sum {
@@ -77,21 +82,12 @@ func (h *Host) install(s *hosttest.State, script string) host.Result {
 		}
 		delete(s.Files, sent)
 	}
-	res := artifact(s, script)
-	if nonce := between(script, "\nnonce=", "\n"); res.Exit == 0 && nonce != "" {
-		h.copies.keep("/" + nonce + "/" + sum)
+	res := artifact(s, v)
+	if res.Exit == 0 && v["copies"] != "" {
+		h.copies.keep("/" + v["nonce"] + "/" + sum)
 		res.Stdout = []byte("drover-serves\n")
 	}
 	return res
-}
-
-// peerURL returns the URL if the script downloads from another host.
-func peerURL(script string) (*url.URL, bool) {
-	if !strings.Contains(script, "\ncurl --fail --silent --show-error --noproxy '*' ") {
-		return nil, false
-	}
-	u, err := url.Parse(between(script, "--output .download ", " "))
-	return u, err == nil
 }
 
 // downloadFromPeer simulates the download of a release from another host.

@@ -114,7 +114,14 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 		}
 		return host.Result{}
 	})
-	m.HandleScript("drover() {", h.wrappedScript)
+	m.HandleScript("# drover artifact", h.install)
+	m.HandleScript("# drover switch", switchRelease)
+	m.HandleScript("# drover switch back", h.switchBack)
+	m.HandleScript("# drover start", h.startUnit)
+	m.HandleScript("# drover felix", func(*hosttest.State, hosttest.Call) host.Result {
+		h.Firewall.NoCalicoRules.Store(false)
+		return host.Result{}
+	})
 	// sh gets an empty script if the connection is lost before the script arrives.
 	m.HandleScript("", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.Handle("systemctl", h.systemctl)
@@ -218,66 +225,21 @@ func signed(text, key string) string {
 	return base64.StdEncoding.EncodeToString(signature)
 }
 
-// wrappedScript simulates the scripts that are wrapped in a shell function, so that a truncated one
-// does nothing.
-func (h *Host) wrappedScript(s *hosttest.State, c hosttest.Call) host.Result {
-	script := string(c.Stdin)
-	if !strings.HasSuffix(script, "\n}\ndrover\n") {
-		return host.Result{Exit: 2, Stderr: []byte("sh: Syntax error: end of file unexpected\n")}
-	}
-	switch {
-	case strings.Contains(script, "# drover artifact\n"):
-		return h.install(s, script)
-	case strings.Contains(script, "# drover felix\n"):
-		h.Firewall.NoCalicoRules.Store(false)
-		return host.Result{}
-	case strings.Contains(script, "# drover switch\n"):
-		return switchRelease(s, script)
-	case strings.Contains(script, "# drover switch back\n"):
-		return h.switchBack(s, script)
-	case strings.Contains(script, "systemctl enable --quiet --no-reload "):
-		_, name, _ := strings.Cut(script, "systemctl enable --quiet --no-reload ")
-		name, _, _ = strings.Cut(name, "\n")
-		if name == manifests.KubeProxyUnit {
-			h.Firewall.NoProxyRules.Store(false)
-		}
-		return h.startNoted(s, name, script)
-	}
-	return notSimulated(c)
-}
-
-// startNoted simulates a script that starts a unit. Some such scripts also record a digest of the unit's inputs,
-// the files and binaries that it uses, so that drover knows when a restart is needed.
-func (h *Host) startNoted(s *hosttest.State, unit, script string) host.Result {
-	if begun := between(script, `    echo "`, "\n"); begun != "" {
-		return h.startBegun(s, unit, begun, strings.Contains(script, "\n  echo kept\n"))
-	}
-	res := h.start(s, unit, true)
-	inputs, file := between(script, "\n  echo ", " >"), between(script, " >", ".new\n")
-	if res.Exit != 0 || file == "" {
-		return res
-	}
-	if err := s.Put(file, inputs+"\n", 0o644, "root:root"); err != nil {
-		return host.Result{Exit: 1, Stderr: []byte(err.Error())}
-	}
-	return host.Result{Stdout: []byte("noted\n")}
-}
-
 // notSimulated is the result of a call that a handler does not understand.
 func notSimulated(c hosttest.Call) host.Result {
 	return host.Result{Exit: 64, Stderr: fmt.Appendf(nil, "fleettest: %q is not simulated; add it\n%s", c.Argv, c.Stdin)}
 }
 
 // artifact simulates installing a release, which consists of one placeholder file.
-func artifact(s *hosttest.State, script string) host.Result {
-	dir, sum, version := between(script, "mkdir -p ", "\n"), between(script, `if [ "$sum" != `, " ]"), between(script, "\nmv .partial ", "\n")
+func artifact(s *hosttest.State, v map[string]string) host.Result {
+	dir, sum, version := v["dir"], v["wanted"], v["version"]
 	if dir == "" || len(sum) != 64 || version == "" {
-		return host.Result{Exit: 64, Stderr: []byte("fleettest: not the script of an artifact\n" + script)}
+		return host.Result{Exit: 64, Stderr: fmt.Appendf(nil, "fleettest: not the variables of an artifact: %q", v)}
 	}
 	at, name := path.Join(dir, version), path.Base(dir)
 	outdated, content := s.Below(at), "#!"+name+" "+version
-	if name == manifests.ControllerName { // its other versions go too, and the record of its unit's start
-		outdated = append(s.Below(dir), between(script, "\nesac\nrm -f ", "\n"))
+	if v["purpose"] == "drover" { // its other versions go too, and the record of its unit's start
+		outdated = append(s.Below(dir), v["started"])
 		content = "#!" + name // without its version, which each commit changes
 	}
 	for _, old := range outdated {
@@ -291,7 +253,7 @@ func artifact(s *hosttest.State, script string) host.Result {
 	if err := s.Put(path.Join(at, "record.drover"), record, 0o644, "root:root"); err != nil {
 		return host.Result{Exit: 1, Stderr: []byte(err.Error())}
 	}
-	if strings.Contains(script, "\nln -sfn "+version+" .current\n") { // otherwise it is staged for an upgrade
+	if v["purpose"] != "stage" {
 		s.Files[path.Join(dir, "current")] = link(s, version)
 	}
 	return host.Result{}

@@ -113,11 +113,6 @@ func ofPuppet(name string) bool {
 	return name == puppetProgram || name == puppetNote || strings.HasPrefix(name, puppetDir+"/") || strings.HasPrefix(name, puppetTimer)
 }
 
-// variable returns the value that a script assigns to a shell variable.
-func variable(script, name string) string {
-	return strings.Trim(between(script, "\n"+name+"=", "\n"), "'")
-}
-
 // agentState prints the lines in which drover's scripts report whether the agent is running or disabled. The boot
 // ID and PID namespace are placeholders.
 func agentState(s *hosttest.State, out *strings.Builder) {
@@ -132,17 +127,17 @@ func agentState(s *hosttest.State, out *strings.Builder) {
 
 // puppetProbe simulates the script that reads the agent's state.
 func (a *puppetAgent) puppetProbe(s *hosttest.State, c hosttest.Call) host.Result {
-	script := string(c.Stdin)
-	if variable(script, "puppet") != puppetProgram {
+	v := c.Header().Vars
+	if v["puppet"] != puppetProgram {
 		return notSimulated(c)
 	}
 	var out strings.Builder
 	out.WriteString("\n@@drover-puppet@@ agent\n")
-	if variable(script, "lock") == "" {
+	if v["lock"] == "" {
 		fmt.Fprintf(&out, "setting agent_catalog_run_lockfile = %s\nsetting agent_disabled_lockfile = %s\nsetting certname = %s.example.net\n", puppetRuns, puppetLock, a.host.Name)
 	}
 	agentState(s, &out)
-	if f, there := s.Files[a.puppetCatalog()]; there && variable(script, "managed") != "" {
+	if f, there := s.Files[a.puppetCatalog()]; there && v["managed"] != "" {
 		fmt.Fprintf(&out, "catalog plain 0 %s\n", base64.StdEncoding.EncodeToString([]byte(f.Content)))
 	}
 	out.WriteString("@@drover-puppet@@ end\n")
@@ -151,9 +146,9 @@ func (a *puppetAgent) puppetProbe(s *hosttest.State, c hosttest.Call) host.Resul
 
 // puppetDisable simulates the script that disables the agent.
 func (a *puppetAgent) puppetDisable(s *hosttest.State, c hosttest.Call) host.Result {
-	script := string(c.Stdin)
-	run, message := variable(script, "run"), variable(script, "message")
-	if !strings.HasSuffix(script, "}\ndrover\n") || run == "" || variable(script, "disabled") != puppetLock || variable(script, "note") != puppetNote {
+	v := c.Header().Vars
+	run, message := v["run"], v["message"]
+	if !c.Header().Whole || run == "" || v["disabled"] != puppetLock || v["note"] != puppetNote {
 		return notSimulated(c)
 	}
 	var out strings.Builder
@@ -167,7 +162,7 @@ func (a *puppetAgent) puppetDisable(s *hosttest.State, c hosttest.Call) host.Res
 	}
 	if reason == "" || ours {
 		s.Units[puppetTimer+run+".timer"] = hosttest.Unit{Active: true}
-		err := s.Put(puppetNote, fmt.Sprintf("run=%s\nsince=%s\nlock=%s\n", run, variable(script, "since"), puppetLock), 0o644, "root:root")
+		err := s.Put(puppetNote, fmt.Sprintf("run=%s\nsince=%s\nlock=%s\n", run, v["since"], puppetLock), 0o644, "root:root")
 		if err == nil {
 			err = disableAgent(s, message)
 		}

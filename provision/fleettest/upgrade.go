@@ -16,14 +16,15 @@ func link(s *hosttest.State, target string) hosttest.File {
 
 // switchRelease simulates the upgrade script that points a program's "current" symlink to a version that is
 // already unpacked on the host.
-func switchRelease(s *hosttest.State, script string) host.Result {
-	dir, version := between(script, "\ncd ", "\n"), between(script, `"$(head -n 1 `, "/record.drover)")
-	record, wanted := s.Files[path.Join(dir, version, "record.drover")].Content, between(script, `" != `, " ]")
+func switchRelease(s *hosttest.State, c hosttest.Call) host.Result {
+	v := c.Header().Vars
+	dir, version := v["dir"], v["version"]
+	record := s.Files[path.Join(dir, version, "record.drover")].Content
 	// The first line of record.drover is the digest of the release file that the version was unpacked from.
-	if archive, _, _ := strings.Cut(record, "\n"); archive != wanted {
+	if archive, _, _ := strings.Cut(record, "\n"); archive != v["digest"] {
 		return host.Result{Exit: 1, Stderr: []byte(dir + "/" + version + " is not the release that is wanted\n")}
 	}
-	if strings.Contains(script, " .previous\n") { // keep the old version for a rollback
+	if v["final"] == "" { // keep the old version for a rollback
 		s.Files[path.Join(dir, "previous")] = s.Files[path.Join(dir, "current")]
 	}
 	s.Files[path.Join(dir, "current")] = link(s, version)
@@ -32,10 +33,11 @@ func switchRelease(s *hosttest.State, script string) host.Result {
 
 // switchBack simulates the rollback script, which restores the previous versions of a unit's programs and
 // restarts the unit.
-func (h *Host) switchBack(s *hosttest.State, script string) host.Result {
+func (h *Host) switchBack(s *hosttest.State, c hosttest.Call) host.Result {
+	v := c.Header().Vars
 	var back []string
-	for _, program := range strings.Fields(between(script, "\nfor program in ", ";")) {
-		dir := path.Join("/opt/drover", program)
+	for _, program := range strings.Fields(v["programs"]) {
+		dir := path.Join(v["top"], program)
 		previous, there := s.Files[path.Join(dir, "previous")]
 		if !there {
 			continue
@@ -47,7 +49,7 @@ func (h *Host) switchBack(s *hosttest.State, script string) host.Result {
 	if len(back) == 0 {
 		return host.Result{}
 	}
-	res := h.start(s, between(script, "systemctl restart ", "\n"), false)
+	res := h.start(s, v["unit"], false)
 	res.Stdout = []byte(strings.Join(back, " ") + "\n")
 	return res
 }

@@ -26,6 +26,12 @@ type Cmd struct {
 	Buffer []byte
 }
 
+// Within returns the command with a Limit.
+func (c Cmd) Within(limit time.Duration) Cmd {
+	c.Limit = limit
+	return c
+}
+
 // String returns the quoted and redacted command line.
 func (c Cmd) String() string {
 	words := make([]string, len(c.Argv))
@@ -55,10 +61,6 @@ func Quote(s string) string {
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
-
-// Then returns a line that ends a shell script by running another script in its place. Both scripts then take a
-// single SSH command.
-func Then(script string) string { return "exec sh -c " + Quote(script) + "\n" }
 
 // Result is the output and exit code of a command.
 type Result struct {
@@ -114,7 +116,7 @@ type Writer interface {
 type WriteProber interface {
 	Writer
 	// WriteFilesThen is like WriteFiles, but then runs a read-only script and returns its output.
-	WriteFilesThen(ctx context.Context, files []File, probe string) ([]byte, error)
+	WriteFilesThen(ctx context.Context, files []File, probe Code) ([]byte, error)
 }
 
 // ExitError is a command that ran and failed.

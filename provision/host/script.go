@@ -8,24 +8,56 @@ import (
 	"time"
 )
 
-// This file has what all probes share: it composes a shell script, runs it on a host, and names the host and the
-// purpose in errors. output.go reads what the script prints.
+// This file has what all scripts share: it gives shell code its values, runs it on a host, and names the host and the
+// purpose in errors. output.go reads what a script prints.
 
-// Script is a script for a POSIX shell.
+// Code is code for a POSIX shell. It is the constant text of an embedded .sh file, a Header with values for it, or
+// several of these in a row. No other string is ever converted to Code, so no value can be taken for a command.
+type Code = string
+
+// Script is code that a shell reads from its standard input.
 type Script struct {
-	Text  string
+	Text  Code
 	Limit time.Duration // as Cmd.Limit
 }
 
 // Cmd returns a command that runs the script. The command can be run once.
 func (s Script) Cmd() Cmd {
-	return Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(s.Text), Limit: s.Limit}
+	return Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(string(s.Text)), Limit: s.Limit}
 }
 
 // Header returns the start of a script: the comment "# drover NAME", which identifies it, a locale and PATH that do
-// not depend on the user, and variables as pairs of name and value.
-func Header(name string, variables ...[2]string) string {
-	return "# drover " + name + "\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n" + Variables(variables...)
+// not depend on the user, variables as pairs of name and value, and an empty line. Simulated hosts read nothing else
+// of a script.
+func Header(name string, variables ...[2]string) Code {
+	var b strings.Builder
+	b.WriteString("# drover " + name + "\nexport LC_ALL=C\nPATH=$PATH:/usr/sbin:/sbin\n")
+	for _, v := range variables {
+		b.WriteString(v[0] + "=" + Quote(v[1]) + "\n")
+	}
+	return Code(b.String() + "\n")
+}
+
+// Flag returns the value of a variable that is only tested: "yes", or "" for false.
+func Flag(set bool) string {
+	if set {
+		return "yes"
+	}
+	return ""
+}
+
+// Whole wraps a script in a function, so that it only runs if the shell has received all of it. A truncated script
+// would otherwise run up to the cut.
+func Whole(script Code) Code { return "drover() {\n" + script + "\n}\ndrover\n" }
+
+// Then returns a line that ends a shell script by running another script in its place. Both scripts then take a
+// single SSH command.
+func Then(script Code) Code { return Code("exec sh -c " + Quote(string(script)) + "\n") }
+
+// Shell returns a command that runs code with arguments in place of a Header, which leaves the standard input free
+// for data. name begins with "drover-", and identifies it in process lists and to simulated hosts.
+func Shell(name string, code Code, args ...string) Cmd {
+	return Cmd{Argv: append([]string{"sh", "-c", ": " + name + "\n" + string(code), name}, args...)}
 }
 
 // Variables returns script lines that set shell variables. Each is a pair of name and value.

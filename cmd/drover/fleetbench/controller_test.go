@@ -44,9 +44,9 @@ func TestControllerIsOnlyUpdatedToANewerVersion(t *testing.T) {
 
 	installedByAnother(master, "0-older")
 	says(t, said(t, f, 2, "plan"), "program:drover-controller", "unit:"+controllerUnit)
-	master.Machine.Precede("drover() {", func(s *hosttest.State, call hosttest.Call) {
+	master.Machine.Precede("# drover start", func(s *hosttest.State, call hosttest.Call) {
 		_, recorded := s.Files["/var/lib/drover/started/"+controllerUnit+".drover"]
-		if recorded && strings.Contains(string(call.Stdin), "--no-reload "+controllerUnit) {
+		if recorded && call.Header().Vars["unit"] == controllerUnit {
 			t.Error("if the run were killed before this restart, the next would leave the old version running")
 		}
 	})

@@ -137,7 +137,6 @@ func (r *recorder) sent() string {
 
 var (
 	scriptName = regexp.MustCompile(`(?m)^# (drover .*)$`)
-	startsUnit = regexp.MustCompile(`(?m)^systemctl enable .*$`)
 	anyID      = regexp.MustCompile(`\b[0-9a-f]{40}\b`)
 )
 
@@ -146,13 +145,12 @@ var (
 func sentCommand(op hosttest.Op) string {
 	words := op.Argv
 	switch {
+	case op.Header().Name == "start":
+		return "systemctl enable --quiet --no-reload " + op.Header().Vars["unit"]
 	case words[0] == "sh":
 		var names []string
 		for _, m := range scriptName.FindAllStringSubmatch(string(op.Stdin), -1) {
 			names = append(names, m[1])
-		}
-		if len(names) == 0 {
-			names = startsUnit.FindAllString(string(op.Stdin), 1)
 		}
 		return strings.Join(names, ", ")
 	case words[0] == "sysctl", words[0] == "drover-write-files", len(words) > 1 && strings.HasPrefix(words[1], "/"):

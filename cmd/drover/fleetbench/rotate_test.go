@@ -1,7 +1,6 @@
 package fleetbench
 
 import (
-	"bytes"
 	"regexp"
 	"slices"
 	"strings"
@@ -62,7 +61,7 @@ func TestRotationKilled(t *testing.T) {
 					return s.effect.name != "kill"
 				}
 				op := th.Hosts[s.host].Machine.Ops()[s.n-1]
-				return !strings.Contains(op.Line, "drover-write-files") && !strings.Contains(op.Line, "drover-relink") && !bytes.Contains(op.Stdin, []byte("systemctl enable"))
+				return !strings.Contains(op.Line, "drover-write-files") && !strings.Contains(op.Line, "drover-relink") && op.Header().Name != "start"
 			})
 			shuffle(t, kills, seed)
 			t.Logf("%d ways to be killed", len(kills))

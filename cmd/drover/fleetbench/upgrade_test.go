@@ -45,17 +45,20 @@ func links(h *fleettest.Host) map[string]string {
 	return all
 }
 
+// startedProgram returns the program of the unit that a start script starts.
+func startedProgram(c hosttest.Call) string {
+	return strings.TrimSuffix(c.Header().Vars["unit"], ".service")
+}
+
 // restarts notes which units are started, in order.
 func restarts(f *fleettest.Fleet) func() []string {
 	var mu sync.Mutex
 	var all []string
 	for _, h := range f.Hosts {
-		h.Machine.Precede("drover() {", func(_ *hosttest.State, c hosttest.Call) {
+		h.Machine.Precede("# drover start", func(_ *hosttest.State, c hosttest.Call) {
 			mu.Lock()
 			defer mu.Unlock()
-			if unit := between(string(c.Stdin), "\nsystemctl enable --quiet --no-reload ", ".service\n"); unit != "" {
-				all = append(all, h.Name+" "+unit)
-			}
+			all = append(all, h.Name+" "+startedProgram(c))
 		})
 	}
 	return func() []string { return all }
@@ -203,8 +206,8 @@ func TestApplyAfterAKilledUpgrade(t *testing.T) {
 	c := f.Command(drover, "upgrade", "--auto-approve")
 	running := make(chan *os.Process, 1)
 	canary := f.Host("kube-node-1")
-	canary.Machine.Precede("drover() {", func(_ *hosttest.State, call hosttest.Call) {
-		if strings.Contains(string(call.Stdin), "--no-reload kubelet.service\n") && len(running) > 0 {
+	canary.Machine.Precede("# drover start", func(_ *hosttest.State, call hosttest.Call) {
+		if startedProgram(call) == "kubelet" && len(running) > 0 {
 			_ = (<-running).Kill()
 		}
 	})

@@ -59,10 +59,9 @@ func earlier(tb testing.TB, conf fleettest.Config) *fleettest.Fleet {
 // onStart calls do before each start of a unit, with the unit's program and its version.
 func onStart(f *fleettest.Fleet, do func(h *fleettest.Host, s *hosttest.State, program, version string)) {
 	for _, h := range f.Hosts {
-		h.Machine.Precede("drover() {", func(s *hosttest.State, c hosttest.Call) {
-			if program := between(string(c.Stdin), "\nsystemctl enable --quiet --no-reload ", ".service\n"); program != "" {
-				do(h, s, program, s.Files["/opt/drover/"+program+"/current"].Target)
-			}
+		h.Machine.Precede("# drover start", func(s *hosttest.State, c hosttest.Call) {
+			program := startedProgram(c)
+			do(h, s, program, s.Files["/opt/drover/"+program+"/current"].Target)
 		})
 	}
 }
@@ -336,7 +335,7 @@ func TestMinorUpgradeKilled(t *testing.T) {
 // writes reports whether an operation on a host changes more than the lock's files.
 func writes(op hosttest.Op) bool {
 	return strings.Contains(op.Line, "drover-write-files") || strings.Contains(op.Line, "drover-etcd-snapshot") || strings.Contains(op.Line, "drover-fact") ||
-		strings.HasPrefix(op.Line, "rm ") || bytes.HasPrefix(op.Stdin, []byte("drover() {"))
+		strings.HasPrefix(op.Line, "rm ") || slices.Contains([]string{"artifact", "switch", "switch back", "start"}, op.Header().Name)
 }
 
 // BenchmarkUpgradeWaves upgrades nodes whose kubelets take 20 to 60 seconds to start, in waves of 50. The time of the

@@ -41,7 +41,7 @@ func newBare(t *testing.T) *bare {
 	})
 	b.machine.HandleScript("# drover evidence", nothingKnown)
 	// What takes more than a fake: an attempt ends the machine's part of a run.
-	b.machine.HandleScript("drover() {", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
+	handleChanges(b.machine, func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
 	b.machine.Handle("install", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
 	s := hosttest.Serve(t, b.machine, hosttest.Config{})
 	b.write(t, "inventory.hcl", clusterWithMirror(t)+fmt.Sprintf(`ssh {
@@ -80,6 +80,13 @@ func calicoManifest(t *testing.T) []byte {
 		t.Error(err)
 	}
 	return content
+}
+
+// handleChanges has f play the scripts that install programs and start them.
+func handleChanges(m *hosttest.Host, f hosttest.Handler) {
+	for _, name := range []string{"packages", "artifact", "start"} {
+		m.HandleScript("# drover "+name, f)
+	}
 }
 
 // probed plays the probe: all files there are, and no units.

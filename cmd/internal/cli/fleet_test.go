@@ -60,7 +60,7 @@ func newFleet(t *testing.T, size int, conf hosttest.Config, ssh, more string) *f
 		})
 		listens(m)
 		m.HandleScript("# drover evidence", nothingKnown)
-		m.HandleScript("drover() {", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
+		handleChanges(m, func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
 		m.Handle("install", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
 		s := hosttest.Serve(t, m, conf)
 		address = s.Address

@@ -98,7 +98,7 @@ bigip "f5-a" {
 			said := sudoSecret + "\n" + bgpSecret + "\n" + string(c.Stdin)
 			return host.Result{Exit: 1 + n%2, Stdout: []byte(said), Stderr: []byte(said)}
 		})
-		m.HandleScript("drover() {", func(_ *hosttest.State, c hosttest.Call) host.Result {
+		handleChanges(m, func(_ *hosttest.State, c hosttest.Call) host.Result {
 			return host.Result{Exit: 1, Stderr: []byte(sudoSecret + bgpSecret)}
 		})
 		m.HandleScript("# drover evidence", func(*hosttest.State, hosttest.Call) host.Result {

@@ -124,7 +124,7 @@ func TestNoSecretLeavesItsWay(t *testing.T) {
 		fmt.Sprintf("user = \"ops\"\n  become = \"sudo\"\n  become_password = file(%q)", password), "")
 	machines := append(slices.Clone(f.machines), f.bigIP(t))
 	for _, m := range f.machines {
-		m.HandleScript("drover() {", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} }) // units start
+		handleChanges(m, func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} }) // units start
 		for _, script := range []string{"# drover bird", "# drover reset look"} {
 			m.HandleScript(script, func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
 		}

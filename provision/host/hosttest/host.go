@@ -76,7 +76,7 @@ func (h *Host) Precede(begins string, f func(s *State, c Call)) {
 	}
 }
 
-// HandleScript registers the handler of the `sh -s` script with this first line.
+// HandleScript registers the handler of the `sh -s` script whose header has this first line.
 func (h *Host) HandleScript(firstLine string, f Handler) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -208,7 +208,7 @@ func (h *Host) perform(n int, c Call, under epoch, probe bool) (host.Result, err
 	h.tb.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	c, inline := splitProbe(c)
+	c, inline := splitThen(c)
 	f, err := h.handler(c)
 	if err != nil {
 		h.record(n, c.Stdin, 127)
@@ -246,32 +246,17 @@ func (h *Host) perform(n int, c Call, under epoch, probe bool) (host.Result, err
 	return res, nil
 }
 
-// splitProbe separates a command from the read-only probe script that drover may append to save a round trip. The
-// probe is nil if there is none.
-func splitProbe(c Call) (Call, *Call) {
-	const begins = "\nexec sh -c "
-	text := c.Script
-	if text == "" {
-		text = string(c.Stdin)
-	}
-	at := strings.LastIndex(text, begins+"'# drover probe\n")
-	if at < 0 {
-		return c, nil
-	}
-	inline := strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(text[at+len(begins):]), "'"), "'")
-	if c.Script == "" {
-		c.Stdin = []byte(text[:at+1])
-	}
-	return c, &Call{Argv: []string{"sh", "-s"}, Stdin: []byte(strings.ReplaceAll(inline, `'\''`, "'"))}
-}
-
 // handler returns the handler of a command.
 func (h *Host) handler(c Call) (Handler, error) {
 	if len(c.Argv) == 0 {
 		return nil, fmt.Errorf("hosttest: %s: a command without words", h.name)
 	}
 	if len(c.Argv) >= 2 && c.Argv[0] == "sh" && c.Argv[1] == "-s" {
-		first, _, _ := strings.Cut(string(c.Stdin), "\n")
+		script := string(c.Stdin)
+		if isCut(script) {
+			return func(*State, Call) host.Result { return fail(2, "sh: Syntax error: end of file unexpected") }, nil
+		}
+		first, _, _ := strings.Cut(strings.TrimPrefix(script, wholeBegins), "\n")
 		if f := h.scripts[first]; f != nil {
 			return f, nil
 		}

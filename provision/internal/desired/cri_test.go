@@ -33,7 +33,7 @@ func TestContainerdWithoutItsCRIPlugin(t *testing.T) {
 				t.Fatal(err)
 			}
 			cmd := exec.Command("sh", "-s")
-			cmd.Stdin = strings.NewReader("set -e\n" + strings.ReplaceAll(criLoads, resource.OptDir, opt) + "echo goes on\n")
+			cmd.Stdin = strings.NewReader("set -e\n" + strings.ReplaceAll(string(criLoads()), resource.OptDir, opt) + "echo goes on\n")
 			out, err := cmd.CombinedOutput()
 			if good := test.want == ""; good != (err == nil) || good != (string(out) == "goes on\n") || !strings.Contains(string(out), test.want) {
 				t.Errorf("%v\n%s", err, out)

@@ -59,7 +59,7 @@ func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error
 	// runc and the CNI plugins are started for each container, so that a new version needs no
 	// restart.
 	needs = append(needs, ids(b.releases(h, b.nodeReleases, "runc", "cni-plugins"))...)
-	unit := b.add(resource.Unit{Host: h.Name, Name: manifests.ContainerdUnit, Inputs: inputs, Needs: needs, Serial: "containerd", RampUp: true, SmokeTest: criLoads})
+	unit := b.add(resource.Unit{Host: h.Name, Name: manifests.ContainerdUnit, Inputs: inputs, Needs: needs, Serial: "containerd", RampUp: true, SmokeTest: criLoads()})
 	b.add(b.images(h, unit.ID))
 	return unit.ID, nil
 }

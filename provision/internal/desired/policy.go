@@ -2,6 +2,7 @@ package desired
 
 import (
 	"context"
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -42,15 +43,17 @@ func (p policy) wanted(h inventory.Host) string {
 	return p.defaultValue
 }
 
+//go:embed policies.sh
+var policiesScript host.Code
+
 // resetPolicies returns a shell script that stops the kubelet and deletes a state file if that file records a
 // policy other than the wanted one.
-func resetPolicies(h inventory.Host) string {
-	var b strings.Builder
+func resetPolicies(h inventory.Host) host.Code {
+	var lines []string
 	for _, p := range kubeletPolicies {
-		fmt.Fprintf(&b, `if [ -e %[1]s ] && ! grep -qiF %[2]s %[1]s; then systemctl stop %[3]s; rm -f %[1]s; fi
-`, p.file, host.Quote(fmt.Sprintf(`"policyName":%q`, p.wanted(h))), manifests.KubeletUnit)
+		lines = append(lines, fmt.Sprintf(`%s "policyName":%q`, p.file, p.wanted(h)))
 	}
-	return b.String()
+	return host.Header("policies", [][2]string{{"unit", manifests.KubeletUnit}, {"policies", strings.Join(lines, "\n")}}...) + policiesScript
 }
 
 // canRestartKubelet returns the check that runs before a kubelet is restarted. If a policy changes, the check fails

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/plan"
@@ -25,7 +26,7 @@ type Engine struct {
 	Look func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
 	// ProbeScript returns a script that probes a host within the scope, or "" if the host needs another
 	// kind of probe. Its output has the format that Look parses. ProbeScript may be nil.
-	ProbeScript func(name string, scope facts.Scope) string
+	ProbeScript func(name string, scope facts.Scope) host.Code
 	// Optional reports whether the other changes of a host go on if this one fails. It may be nil.
 	Optional func(plan.ID) bool
 	// PerHost is the number of changes that may run on a host at once.

@@ -40,7 +40,7 @@ func TestOneCommandWritesAndLooks(t *testing.T) {
 		asked := 0
 		r := &run{work: t.Context(), Engine: Engine{
 			Env:         resource.Env{Hosts: map[string]host.Writer{"a": h}},
-			ProbeScript: func(_ string, scope facts.Scope) string { return scope.Script() },
+			ProbeScript: func(_ string, scope facts.Scope) host.Code { return scope.Script() },
 			Look: func(context.Context, string, facts.Scope) (facts.Snapshot, error) {
 				asked++
 				return facts.Snapshot{}, nil

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -20,10 +21,16 @@ import (
 
 var (
 	//go:embed connection.sh
-	connectionScript string
+	connectionScript host.Code
 	//go:embed serve.sh
-	serveScript string
+	serveScript host.Code
+	//go:embed end.sh
+	endScript host.Code
 )
+
+// Script defines two shell functions for an installation script that has the Variables of a Source with Copies.
+// find_sshd must run first. offer starts the HTTP server for the copies.
+func Script() host.Code { return connectionScript + listener.SocketsScript() + serveScript }
 
 // UnitPrefix starts the names of the transient systemd units that serve a host's copies of downloaded releases to
 // other hosts.
@@ -57,9 +64,16 @@ type Source struct {
 	// Copies is the directory in which the host stores the verified file (or a link to it) under its digest, in
 	// order to serve it. It is empty if the host is not to serve a copy.
 	Copies string
-	// Begin and Serve are shell fragments for the installation script. Begin runs first and finds the sshd
-	// process of drover's connection. Serve starts the HTTP server for Copies.
-	Begin, Serve string
+
+	server [][2]string // the variables of serve.sh
+}
+
+// Variables returns the source for the header of an installation script.
+func (s Source) Variables() [][2]string {
+	return append([][2]string{
+		{"peer_url", s.URL}, {"peer", s.From}, {"copies", s.Copies},
+		{"exit_corrupt", strconv.Itoa(ExitCorrupt)}, {"exit_no_copy", strconv.Itoa(ExitNoCopy)},
+	}, s.server...)
 }
 
 // Config is the input of a distribution.
@@ -143,12 +157,12 @@ func (p *Peers) source(h host.Writer, sha256 string, g Grant) Source {
 	if !keeps {
 		return w
 	}
-	w.Copies, w.Begin = p.copies(), connectionScript
+	w.Copies = p.copies()
 	at := p.at(h.Name())
-	w.Serve = host.Variables([][2]string{
-		{"prefix", UnitPrefix}, {"unit", p.unit()}, {"nonce", p.nonce}, {"copies", w.Copies}, {"at", at.String()}, {"socket", listener.ProcAddress(at)},
+	w.server = [][2]string{
+		{"prefix", UnitPrefix}, {"unit", p.unit()}, {"nonce", p.nonce}, {"at", at.String()}, {"socket", listener.ProcAddress(at)},
 		{"seconds", fmt.Sprint(maxLifetime.Seconds())}, {"alone", fmt.Sprint(maxLifetimeAlone.Seconds())},
-	}...) + listener.SocketsScript() + serveScript
+	}
 	return w
 }
 
@@ -177,8 +191,7 @@ func (p *Peers) End(ctx context.Context) error {
 	p.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*endLimit)
 	defer cancel()
-	script := fmt.Sprintf("# drover fan-out end\nsystemctl stop %s.service 2>/dev/null\nrm -rf %s\nrmdir %s 2>/dev/null || :\n",
-		p.unit(), host.Quote(p.copies()), host.Quote(p.conf.Dir))
+	script := host.Whole(host.Header("fan-out end", [][2]string{{"unit", p.unit()}, {"copies", p.copies()}, {"dir", p.conf.Dir}}...) + endScript)
 	var g errgroup.Group
 	g.SetLimit(stopInParallel)
 	for name, h := range keepers {

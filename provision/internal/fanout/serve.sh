@@ -51,4 +51,4 @@ LISTEN
   systemctl stop "$unit.service"
   return 1
 }
-if serve; then echo drover-serves; fi
+offer() { if serve; then echo drover-serves; fi; }

@@ -1,4 +1,3 @@
-drover() {
 # What a look that was killed has left.
 systemctl stop "$prefix*.service" 2>/dev/null
 set --
@@ -13,5 +12,3 @@ done
 journalctl --no-pager -o cat -n 3 -u "$unit" >&2
 systemctl stop "$unit.service"
 return 1
-}
-drover

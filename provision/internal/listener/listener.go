@@ -14,8 +14,12 @@ import (
 	"github.com/droverctl/drover/provision/host"
 )
 
-//go:embed listen.sh
-var listenScript string
+var (
+	//go:embed listen.sh
+	listenScript host.Code
+	//go:embed unlisten.sh
+	unlistenScript host.Code
+)
 
 // UnitPrefix is the prefix of the listeners' unit names.
 const UnitPrefix = "drover-ports-"
@@ -37,7 +41,7 @@ func Start(ctx context.Context, h host.Writer, at []netip.AddrPort) (stop func(c
 		{"prefix", UnitPrefix}, {"unit", unit}, {"seconds", fmt.Sprint(maxLifetime.Seconds())},
 		{"addresses", strings.Join(addresses, " ")}, {"sockets", strings.Join(sockets, " ")},
 	}...)
-	_, err = h.Run(ctx, host.Script{Text: header + socketsScript + listenScript, Limit: 15 * time.Second}.Cmd())
+	_, err = h.Run(ctx, host.Script{Text: host.Whole(header + socketsScript + listenScript), Limit: 15 * time.Second}.Cmd())
 	return func(ctx context.Context) error { return stopUnit(ctx, h, unit) }, err
 }
 
@@ -48,7 +52,7 @@ var ErrEnded = errors.New("the temporary listener exited too early")
 func stopUnit(ctx context.Context, h host.Writer, unit string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 15*time.Second)
 	defer cancel()
-	script := fmt.Sprintf("# drover unlisten\nsystemctl is-active %[1]s.service\nsystemctl stop %[1]s.service 2>/dev/null || :\n", unit)
+	script := host.Header("unlisten", [2]string{"unit", unit}) + unlistenScript
 	res, err := h.Run(ctx, host.Script{Text: script}.Cmd())
 	if err == nil && strings.TrimSpace(string(res.Stdout)) != "active" {
 		err = ErrEnded

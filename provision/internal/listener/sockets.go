@@ -4,10 +4,12 @@ import (
 	_ "embed"
 	"fmt"
 	"net/netip"
+
+	"github.com/droverctl/drover/provision/host"
 )
 
 //go:embed sockets.sh
-var socketsScript string
+var socketsScript host.Code
 
 // SocketsScript defines two shell functions. `listening FILE` prints the inode and the local address of each
 // listening socket in /proc/net/tcp or /proc/net/tcp6. `listens ADDRESS` succeeds if a socket listens on an address
@@ -15,7 +17,7 @@ var socketsScript string
 //
 // Both stop at the first connection: the kernel lists the listening sockets first (proc_net_tcp in its documentation).
 // The shell reads byte by byte, so the whole table of a host with 100,000 connections would take it seconds.
-func SocketsScript() string { return socketsScript }
+func SocketsScript() host.Code { return socketsScript }
 
 // ProcAddress formats an IPv4 address as /proc/net/tcp does on a little-endian host.
 func ProcAddress(a netip.AddrPort) string {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/facts"
 	"github.com/droverctl/drover/provision/internal/fleet"
@@ -246,7 +247,7 @@ func (s Source) Probe(ctx context.Context, name string, scope facts.Scope) (fact
 }
 
 // Script returns the shell script that Probe runs on a host, or "" for a BIG-IP.
-func (s Source) Script(name string, scope facts.Scope) string {
+func (s Source) Script(name string, scope facts.Scope) host.Code {
 	if _, bigIP := s.Cluster.BigIP(name); bigIP {
 		return ""
 	}

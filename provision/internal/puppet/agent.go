@@ -16,9 +16,9 @@ import (
 
 var (
 	//go:embed state.sh
-	stateScript string
+	stateScript host.Code
 	//go:embed look.sh
-	lookScript string
+	lookScript host.Code
 )
 
 // install is one way in which Puppet can be installed: the paths of its program, its settings and,
@@ -130,14 +130,10 @@ const querying = "query Puppet's agent"
 
 // script returns the script that prints the agent's state and, if managed is set, its resources.
 func (a Agent) script(managed bool) host.Script {
-	want := ""
-	if managed {
-		want = "yes"
-	}
 	at := installOf(a.Program)
 	header := host.Header("puppet look", [][2]string{
 		{"marker", marker}, {"puppet", a.Program}, {"config", at.config}, {"state", at.state},
-		{"lock", a.RunLock}, {"disabled", a.Lock}, {"managed", want}, {"most", strconv.Itoa(maxCatalog)},
+		{"lock", a.RunLock}, {"disabled", a.Lock}, {"managed", host.Flag(managed)}, {"most", strconv.Itoa(maxCatalog)},
 	}...)
 	return host.Script{Text: header + stateScript + lookScript, Limit: queryLimit}
 }

@@ -15,9 +15,9 @@ import (
 
 var (
 	//go:embed hold.sh
-	holdScript string
+	holdScript host.Code
 	//go:embed release.sh
-	releaseScript string
+	releaseScript host.Code
 )
 
 // Hold keeps a host's Puppet agent disabled while drover changes the host.
@@ -69,9 +69,9 @@ func (o Hold) disable(ctx context.Context, w host.Writer, a Agent) (Status, erro
 	script := host.Header("puppet hold", [][2]string{
 		{"marker", marker}, {"lock", a.RunLock}, {"disabled", a.Lock},
 		{"run", o.Run.ID}, {"since", o.Run.Since.UTC().Format(time.RFC3339)}, {"message", o.Run.Reason()},
-		{"note", NotePath}, {"unit", UnitPrefix}, {"seconds", strconv.Itoa(int(o.For.Seconds()))}, {"release", releaseScript},
-	}...) + stateScript + "drover() {\n" + holdScript + "}\ndrover\n" // a truncated script does nothing
-	res, err := w.Run(ctx, host.Script{Text: script, Limit: queryLimit}.Cmd())
+		{"note", NotePath}, {"unit", UnitPrefix}, {"seconds", strconv.Itoa(int(o.For.Seconds()))}, {"release", string(releaseScript)},
+	}...) + stateScript + holdScript
+	res, err := w.Run(ctx, host.Script{Text: host.Whole(script), Limit: queryLimit}.Cmd())
 	if err != nil {
 		return Status{}, fmt.Errorf("disabling Puppet's agent: %w", err)
 	}

@@ -2,8 +2,10 @@ package resource
 
 import (
 	"context"
-	"fmt"
+	_ "embed"
 	"path"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -135,150 +137,64 @@ func (a Artifact) Apply(ctx context.Context, w Env, _ plan.Change) error {
 		_, err := w.RunLast(ctx, h, a.switchScript(), time.Minute)
 		return err
 	}
-	return a.fetch(ctx, w, h, "", a.useScript())
+	return a.fetch(ctx, w, h, toUse)
 }
 
-// fetch downloads or receives the file, verifies and unpacks it. The parameters "try" and "then" are shell
-// snippets. "try" runs in the temporary directory with the unpacked files. "then" runs in the component's directory
-// after the files were moved into place.
-func (a Artifact) fetch(ctx context.Context, w Env, h host.Writer, try, then string) error {
+// purpose tells artifact.sh what to do with a version besides installing it.
+type purpose string
+
+const (
+	// toUse switches to it.
+	toUse purpose = "use"
+	// toStage runs its program once, and deletes the versions that neither "current" nor "previous" points to.
+	toStage purpose = "stage"
+	// asDrover checks that it is the right drover, switches to it, and deletes all other versions.
+	asDrover purpose = "drover"
+)
+
+// fetch downloads or receives the file, verifies and unpacks it.
+func (a Artifact) fetch(ctx context.Context, w Env, h host.Writer, p purpose) error {
 	if w.Peers == nil {
-		_, err := a.install(ctx, w, h, fanout.Source{}, try, then)
+		_, err := a.install(ctx, w, h, fanout.Source{}, p)
 		return err
 	}
 	return w.Peers.Get(ctx, h, a.Sum(), func(ctx context.Context, way fanout.Source) (host.Result, error) {
-		return a.install(ctx, w, h, way, try, then)
+		return a.install(ctx, w, h, way, p)
 	})
 }
 
 // install runs the installation script on the host. If way.URL is set, the host downloads a copy from another host,
 // and verifies it like any other file. Otherwise the file comes from a.URL or, with Push, from drover.
-func (a Artifact) install(ctx context.Context, w Env, h host.Writer, way fanout.Source, try, then string) (host.Result, error) {
+func (a Artifact) install(ctx context.Context, w Env, h host.Writer, way fanout.Source, p purpose) (host.Result, error) {
 	if a.Push && way.URL == "" {
 		if err := w.Releases.Send(ctx, h, a.URL, a.SHA256, a.uploadPath()); err != nil {
 			return host.Result{}, err
 		}
 	}
-	return w.RunLast(ctx, h, a.script(way, try, then), 10*time.Minute)
+	return w.RunLast(ctx, h, a.script(way, p), 10*time.Minute)
 }
 
 // Sum returns the digest without "sha256:".
 func (a Artifact) Sum() string { return strings.TrimPrefix(a.SHA256, "sha256:") }
 
-// fetchScript returns the part of the script that fetches the file.
-func (a Artifact) fetchScript(way fanout.Source) string {
-	switch {
-	case way.URL != "":
-		// A host that sends too slowly is replaced by another one. curl's exit code 23 means that
-		// the disk of this host is full, which is not the sender's fault. A file that an earlier
-		// run sent is not needed.
-		return fmt.Sprintf(`rm -f ../.sent
-command -v curl >/dev/null || { echo "curl is not installed on this host" >&2; exit 127; }
-curl --fail --silent --show-error --noproxy '*' --connect-timeout 5 --speed-limit 10000 --speed-time 30 --output .download %s || {
-  code=$?
-  [ "$code" -ne 23 ] || exit 23
-  echo "%s: cannot get the copy from "%s >&2
-  exit %d
-}`, host.Quote(way.URL), a.URL, host.Quote(way.From), fanout.ExitNoCopy)
-	case a.Push:
-		return "mv -T ../.sent .download"
-	}
-	return "curl --fail --silent --show-error --location --connect-timeout 10 --retry 3 --output .download " + host.Quote(a.URL)
-}
-
-// digestMismatch returns the part of the script that reports a wrong digest.
-func (a Artifact) digestMismatch(way fanout.Source) string {
-	if way.URL != "" {
-		return fmt.Sprintf(`  echo "the copy of %s on %s has digest sha256:$sum, wanted sha256:%s: check the kernel log of that host, its disk or memory may be failing" >&2
-  exit %d`, a.URL, way.From, a.Sum(), fanout.ExitCorrupt)
-	}
-	return fmt.Sprintf(`  echo "%s has digest sha256:$sum, wanted sha256:%s" >&2
-  echo "  %s"%s >&2
-  exit 1`, a.URL, a.Sum(), diag.FixLabel, host.Quote(artifact.DigestFix))
-}
-
 // uploadPath returns where drover uploads the file. A file left by an interrupted upload is replaced by
 // the next one.
 func (a Artifact) uploadPath() string { return under(a.dir(), ".sent") }
 
-// script returns the script that installs the artifact next to the version in use. See fetch for the
-// parameters try and then.
-func (a Artifact) script(way fanout.Source, try, then string) string {
-	// One command per line: set -e ignores failures before &&.
-	unpack := fmt.Sprintf("mv .download %[1]s\nchmod 0755 %[1]s", host.Quote(a.Component))
-	// If way.Copies is set, the host keeps the verified file in that directory and serves it to other hosts. keep
-	// holds the shell lines that start serving it.
-	keep, copied := "", host.Quote(way.Copies+"/"+a.Sum())
-	if way.Copies != "" { // other hosts download the installed binary through a symbolic link
-		unpack = fmt.Sprintf("mkdir -p %s\n%s", host.Quote(way.Copies), unpack)
-		keep = fmt.Sprintf("ln -sfn %s %s\n%s", host.Quote(under(a.dir(), a.Version, a.Component)), copied, way.Serve)
-	}
-	sums := fmt.Sprintf(`echo "$sum  ./"%s >../.sums`, host.Quote(a.Component)) // the digest that was just verified
-	if strings.HasSuffix(a.URL, ".tgz") || strings.HasSuffix(a.URL, ".tar.gz") {
-		unpack = fmt.Sprintf("tar -I \"$unzip\" -xf .download --no-same-owner --strip-components=%d\nrm .download", a.Strip)
-		if way.Copies != "" {
-			unpack = fmt.Sprintf("tar -I \"$unzip\" -xf .download --no-same-owner --strip-components=%d\nchmod 0644 .download\nmkdir -p %s\nmv .download %s",
-				a.Strip, host.Quote(way.Copies), copied)
-			keep = way.Serve
-		}
-		// find runs the commands directly: a shell could print text at its start, which would end
-		// up in the record.
-		sums = `find . -type f -exec openssl dgst -sha256 -r {} + >../.sums 2>/dev/null || find . -type f -exec sha256sum {} + >../.sums`
-	}
-	return fmt.Sprintf(`# drover artifact
-set -eu
-umask 022
-unzip=gzip
-! command -v igzip >/dev/null || unzip=igzip # it takes a quarter of the time
-digest() { # openssl takes a quarter of the time, where there is one
-  { openssl dgst -sha256 -r "$1" 2>/dev/null || sha256sum "$1"; } | cut -d' ' -f1
-}
-failed() { # what is left of a failure takes room, for want of which it may have failed
-  code=$?
-  [ "$code" -ne 0 ] || return 0
-  free=$(df -k --output=avail . | tail -n 1)
-  [ "${free:-1024}" -ge 1024 ] || echo "$PWD: No space left on device" >&2
-  rm -rf %[1]s/.partial %[1]s/.stamps %[1]s/.sums %[1]s/.record
-  exit "$code"
-}
-%[9]smkdir -p %[1]s
-cd %[1]s
-trap failed EXIT
-rm -rf .partial
-mkdir .partial
-cd .partial
-%[2]s
-sum=$(digest .download)
-if [ "$sum" != %[3]s ]; then
-%[4]s
-fi
-%[5]s
-find . -type f -exec stat -c '%%s.%%Y.%%Z.%%i' {} + >../.stamps
-%[8]s
-{ echo sha256:$sum; paste -d ' ' ../.stamps ../.sums; } >../.record
-rm ../.stamps ../.sums
-mv ../.record record.drover
-%[11]scd ..
-rm -rf %[6]s
-mv .partial %[6]s
-%[10]s
-%[7]s
-`, host.Quote(a.dir()), a.fetchScript(way), host.Quote(a.Sum()), a.digestMismatch(way), unpack, host.Quote(a.Version), keep, sums, way.Begin, then, try)
-}
+var (
+	//go:embed artifact.sh
+	artifactScript host.Code
+	//go:embed link.sh
+	linkScript host.Code
+)
 
-// useScript returns the lines that switch to the new version after its installation, so that a power failure
-// leaves the old version intact. When it replaces another version, the files are flushed to disk first. A
-// first installation is not flushed: a file that a power failure truncated does not match its recorded size
-// and is installed again.
-func (a Artifact) useScript() string {
-	return fmt.Sprintf(`[ ! -e current ] || sync -f .
-%s`, link("current", host.Quote(a.Version)))
-}
-
-// link returns shell commands that create or replace a symbolic link. target must already be shell-quoted.
-func link(name, target string) string {
-	return fmt.Sprintf(`rm -f .%[1]s
-ln -sfn %[2]s .%[1]s
-# uutils 0.0.30 moves no link over one to a directory.
-mv -fT .%[1]s %[1]s 2>/dev/null || { [ -L %[1]s ]; rm -f %[1]s; mv -T .%[1]s %[1]s; }`, name, target)
+// script returns the script that installs the artifact next to the version in use. more has the variables that only
+// its purpose needs.
+func (a Artifact) script(way fanout.Source, p purpose, more ...[2]string) host.Code {
+	archive := strings.HasSuffix(a.URL, ".tgz") || strings.HasSuffix(a.URL, ".tar.gz")
+	return host.Header("artifact", slices.Concat([][2]string{
+		{"dir", a.dir()}, {"component", a.Component}, {"version", a.Version}, {"purpose", string(p)},
+		{"url", a.URL}, {"sent", host.Flag(a.Push)}, {"wanted", a.Sum()}, {"fix", diag.FixLabel + artifact.DigestFix},
+		{"archive", host.Flag(archive)}, {"strip", strconv.Itoa(a.Strip)},
+	}, way.Variables(), more)...) + fanout.Script() + linkScript + artifactScript
 }

@@ -27,6 +27,9 @@ func sentArtifact(url, text string) Artifact {
 	return Artifact{Host: "node-1", Component: "kubelet", Version: "1.37.2", URL: url, SHA256: "sha256:" + hex.EncodeToString(sum[:]), Push: true}
 }
 
+// whole returns a script as a host gets it.
+func whole(script host.Code) string { return string(host.Whole(script)) }
+
 // install runs an artifact's script on this machine, with top in place of OptDir. It returns the
 // component's directory.
 func install(t *testing.T, a Artifact, top, sent string) (dir string, err error) {
@@ -43,10 +46,8 @@ func installBy(t *testing.T, a Artifact, way fanout.Source, top, sent string) (d
 	if err := os.WriteFile(filepath.Join(dir, ".sent"), []byte(sent), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	script := strings.ReplaceAll(wrapScript(a.script(way, "", a.useScript())), OptDir, top)
-	if strings.Contains(script, "curl") {
-		t.Error("what is sent is fetched, too")
-	}
+	script := strings.ReplaceAll(whole(a.script(way, toUse)), OptDir, top)
+	script = "curl() { echo what is sent is fetched, too; exit 1; }\n" + script
 	cmd := exec.Command("sh", "-s")
 	cmd.Stdin = strings.NewReader(script)
 	text, err := cmd.CombinedOutput()
@@ -128,7 +129,7 @@ func TestArtifactWithoutRoom(t *testing.T) {
 		a.Push = false
 		cmd := exec.Command("sh", "-s")
 		cmd.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH")}
-		cmd.Stdin = strings.NewReader(strings.ReplaceAll(wrapScript(a.script(fanout.Source{}, "", a.useScript())), OptDir, top))
+		cmd.Stdin = strings.NewReader(strings.ReplaceAll(whole(a.script(fanout.Source{}, toUse)), OptDir, top))
 		text, err := cmd.CombinedOutput()
 		var exit *exec.ExitError
 		if !errors.As(err, &exit) || exit.ExitCode() != 23 || strings.Contains(string(text), "kubelet/.partial: No space left on device") != says {
@@ -178,8 +179,8 @@ func TestArtifactIsSent(t *testing.T) {
 	machine := hosttest.New(t, "node-1")
 	s := hosttest.Serve(t, machine, hosttest.Config{User: "ops"})
 	installed := 0
-	machine.HandleScript("drover() {", func(s *hosttest.State, c hosttest.Call) host.Result {
-		if s.Files["/opt/drover/kubelet/.sent"].Content == text && !strings.Contains(string(c.Stdin), "curl") {
+	machine.HandleScript("# drover artifact", func(s *hosttest.State, c hosttest.Call) host.Result {
+		if s.Files["/opt/drover/kubelet/.sent"].Content == text && c.Header().Vars["sent"] != "" {
 			installed++
 		}
 		return host.Result{}

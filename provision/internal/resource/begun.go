@@ -1,10 +1,8 @@
 package resource
 
 import (
-	"fmt"
 	"strings"
 
-	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -34,37 +32,4 @@ func (u Unit) notesBegun(c plan.Change) bool {
 func (u Unit) mayBeBegun(w Env, c plan.Change) bool {
 	_, _, outdated := strings.Cut(c.Before["active"], ",") // such as "active, but its unit file has changed since"
 	return u.notesBegun(c) && c.Action == plan.Update && !outdated && !w.InputsChanged
-}
-
-// noteBegun returns the shell code that surrounds the start command to write the begun marker. If keep is set,
-// the code skips the start when the unit is active and its marker matches the wanted inputs.
-//
-// systemctl blocks until the unit has started. If the script is terminated meanwhile, systemd continues the
-// start, so a trap still writes the marker. Nothing is written until the InvocationID has changed, because the
-// old process may still be running.
-func (u Unit) noteBegun(c plan.Change, keep bool) (before, after string) {
-	if !u.notesBegun(c) {
-		return "", ""
-	}
-	name, file, inputs := host.Quote(u.Name), host.Quote(u.startedFile()), u.Item().Want["inputs"]
-	before = fmt.Sprintf("was=$(systemctl show --property=InvocationID %s)\n", name)
-	if keep {
-		before += fmt.Sprintf(`if [ "$(cat %s 2>/dev/null)" = "%s$was %s" ] && [ "$(systemctl is-active %s)" = active ]; then
-  echo %s
-  return
-fi
-`, file, begunPrefix, inputs, name, startKept)
-	}
-	before += fmt.Sprintf(`note_begun() {
-  now=$(systemctl show --property=InvocationID %s)
-  if [ "$now" != "$was" ]; then
-    umask 022
-    mkdir -p %s
-    echo "%s$now %s" >%s
-  fi
-}
-trap note_begun EXIT
-trap 'exit 143' TERM
-`, name, StartedDir, begunPrefix, inputs, file)
-	return before, "note_begun\ntrap - EXIT TERM\n"
 }

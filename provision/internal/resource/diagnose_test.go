@@ -18,7 +18,7 @@ import (
 // read, the error says so.
 func TestAUnitExplainsItself(t *testing.T) {
 	h := hosttest.New(t, "m1")
-	h.HandleScript("drover() {", func(*hosttest.State, hosttest.Call) host.Result {
+	h.HandleScript("# drover start", func(*hosttest.State, hosttest.Call) host.Result {
 		return host.Result{Exit: 1, Stderr: []byte("Job for etcd.service failed")}
 	})
 	h.HandleScript("# drover evidence", func(*hosttest.State, hosttest.Call) host.Result {

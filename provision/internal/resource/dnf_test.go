@@ -111,7 +111,7 @@ func TestDNFInstallsPackages(t *testing.T) {
 	packages := Packages{Packages: []ospackage.Package{
 		{Name: "balancer", Command: "balancer", Service: "balancer.service"}, {Name: "lister", RPM: "lister-tools", Command: "lister"},
 	}}
-	install := wrapScript(packages.script(nil))
+	install := whole(packages.script(nil))
 
 	from := func(source string) string {
 		return "printf '[site]\nname=site\n" + source + "\n' >/etc/yum.repos.d/site.repo\n"
@@ -136,7 +136,7 @@ func TestDNFInstallsPackages(t *testing.T) {
 	}
 
 	packages.Packages[0].RPM = "no-such-package"
-	if out, err := on(wrapScript(packages.script(nil))); err == nil || !strings.Contains(out, "no-such-package") {
+	if out, err := on(whole(packages.script(nil))); err == nil || !strings.Contains(out, "no-such-package") {
 		t.Errorf("%v: %s", err, out)
 	}
 }

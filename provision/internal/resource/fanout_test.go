@@ -238,7 +238,7 @@ func TestServingEndsWithTheConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = peers.Get(t.Context(), a, r.Sum(), func(_ context.Context, way fanout.Source) (host.Result, error) {
-		text := strings.ReplaceAll(wrapScript(r.script(way, "", r.useScript())), OptDir, a.top)
+		text := strings.ReplaceAll(whole(r.script(way, toUse)), OptDir, a.top)
 		if err := os.WriteFile(script, []byte(text), 0o600); err != nil {
 			return host.Result{}, err
 		}
@@ -283,7 +283,7 @@ func TestNothingIsServedAfterTheConnection(t *testing.T) {
 	}
 	cmd := a.command(sshd, "-c", "dash "+script+"; true")
 	err := peers.Get(t.Context(), a, r.Sum(), func(_ context.Context, way fanout.Source) (host.Result, error) {
-		text := strings.ReplaceAll(wrapScript(r.script(way, "", r.useScript())), OptDir, a.top) + "\n: >" + a.bin + "/ended\n"
+		text := strings.ReplaceAll(whole(r.script(way, toUse)), OptDir, a.top) + "\n: >" + a.bin + "/ended\n"
 		if err := os.WriteFile(script, []byte(text), 0o600); err != nil {
 			return host.Result{}, err
 		}

@@ -12,7 +12,7 @@ import (
 // change, to verify the result. Running it separately would double the number of SSH round trips.
 type InlineProbe struct {
 	// Script is the probe.
-	Script string
+	Script host.Code
 	// Output is the output of Script. It is nil if the script did not run, or if the host was
 	// changed afterwards.
 	Output []byte
@@ -20,8 +20,8 @@ type InlineProbe struct {
 
 // RunLast runs a shell script that is the last command of a change on a host, followed by the probe.
 // The script must stop at the first command that fails.
-func (w Env) RunLast(ctx context.Context, h host.Writer, script string, limit time.Duration) (host.Result, error) {
-	text := wrapScript(script)
+func (w Env) RunLast(ctx context.Context, h host.Writer, script host.Code, limit time.Duration) (host.Result, error) {
+	text := host.Whole(script)
 	if w.InlineProbe != nil {
 		text += host.Then(w.InlineProbe.Script)
 	}

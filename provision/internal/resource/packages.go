@@ -3,6 +3,7 @@ package resource
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"fmt"
 	"strings"
 	"time"
@@ -64,17 +65,18 @@ func (p Packages) Apply(ctx context.Context, w Env, c plan.Change) error {
 	if err != nil {
 		return err
 	}
-	_, err = h.Run(ctx, host.Script{Text: wrapScript(p.script(c.Before)), Limit: installLimit}.Cmd())
+	_, err = h.Run(ctx, host.Script{Text: host.Whole(p.script(c.Before)), Limit: installLimit}.Cmd())
 	if err != nil {
 		return fmt.Errorf("installing packages: %w", err)
 	}
 	return nil
 }
 
-// script returns the script that installs the missing packages. The services of the packages are
-// masked meanwhile: otherwise they would start with their default configuration, also at the next
-// boot. The mask is in /run, so that it disappears with a reboot if the run is killed.
-func (p Packages) script(have plan.State) string {
+//go:embed packages.sh
+var packagesScript host.Code
+
+// script returns the script that installs the missing packages.
+func (p Packages) script(have plan.State) host.Code {
 	var names, rpms, services []string
 	for _, k := range p.Packages {
 		if have[k.Name] == "installed" {
@@ -85,45 +87,7 @@ func (p Packages) script(have plan.State) string {
 			services = append(services, k.Service)
 		}
 	}
-	return fmt.Sprintf(`set -e
-umask 022 # sudo-rs keeps the umask of the login
-packages=%s rpms=%s services=%s
-unmask() { for s in $services; do systemctl unmask --quiet --runtime "$s"; done; }
-trap unmask EXIT
-for s in $services; do systemctl mask --quiet --runtime "$s"; done
-with_apt() {
-  DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends \
-    -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install -- $packages </dev/null
-}
-with_dnf() { dnf -q -y "$@" --setopt=install_weak_deps=False install -- $rpms </dev/null 2>&1 >/dev/null; }
-# Unlike an installation, an update does not wait for another one, as at a machine's first boot.
-update() {
-  tries=60
-  until said=$(LC_ALL=C apt-get -q update </dev/null 2>&1 >/dev/null); do
-    case $said in
-    *"Could not get lock"*) tries=$((tries - 1)) ;;
-    *) tries=0 ;;
-    esac
-    [ $tries -gt 0 ] || { printf '%%s\n' "$said" >&2; exit 1; }
-    sleep 5
-  done
-}
-if command -v apt-get >/dev/null; then
-  # The lists of a machine that was made today may be empty, or name what is gone.
-  with_apt || { update; with_apt; }
-elif command -v dnf >/dev/null; then
-  # What it knows of its sources may be two days old, and name what is gone.
-  said=$(with_dnf) || said=$(with_dnf --refresh) || {
-    # It tells the passwords in a source's address, and all settings of one that lacks keys.
-    printf '%%s\n' "$said" | sed -e 's|://[^/ ]*@|://|g' -e '/^Problem repository: /q' >&2
-    exit 1
-  }
-else
-  echo "there is neither apt-get nor dnf here: install $packages" >&2
-  exit 1
-fi
-unmask
-trap - EXIT
-for s in $services; do systemctl disable --quiet "$s"; done
-`, host.Quote(strings.Join(names, " ")), host.Quote(strings.Join(rpms, " ")), host.Quote(strings.Join(services, " ")))
+	return host.Header("packages", [][2]string{
+		{"packages", strings.Join(names, " ")}, {"rpms", strings.Join(rpms, " ")}, {"services", strings.Join(services, " ")},
+	}...) + packagesScript
 }

@@ -98,7 +98,7 @@ func TestPackagesAreInstalled(t *testing.T) {
 			}
 			c := exec.CommandContext(t.Context(), "sh", "-s")
 			c.Env = []string{"PATH=" + path}
-			c.Stdin = strings.NewReader(wrapScript(somePackages.script(test.have)))
+			c.Stdin = strings.NewReader(whole(somePackages.script(test.have)))
 			if out, err := c.CombinedOutput(); (err != nil) != test.exit {
 				t.Errorf("%v: %s", err, out)
 			}

@@ -97,21 +97,8 @@ func (p Program) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	if a.SHA256, err = p.send(ctx, h); err != nil {
 		return fmt.Errorf("sending drover's binary: %w", err)
 	}
-	// The unit's record of its start does not depend on the version. Without the record, the next run restarts
-	// the unit if this one is killed before it has.
-	try := fmt.Sprintf(`is=$(./%[1]s --version) || is="a program that does not run on this host"
-case $is in "drover "%[2]s" "*) ;; *)
-  echo "the binary that was sent is $is: it has to be drover "%[2]s" for linux/amd64, built with CGO_ENABLED=0" >&2
-  exit 1 ;;
-esac
-rm -f %[3]s
-`, host.Quote(p.Name), host.Quote(p.Version), host.Quote(Unit{Name: p.Unit}.startedFile()))
-	then := a.useScript() + fmt.Sprintf(`
-for record in */record.drover; do
-  old=${record%%/record.drover}
-  if [ ! -L "$old" ] && [ "$old" != %s ]; then rm -rf "$old"; fi
-done`, host.Quote(a.Version))
-	_, err = w.RunLast(ctx, h, a.script(fanout.Source{}, try, then), 10*time.Minute)
+	script := a.script(fanout.Source{}, asDrover, [2]string{"says", p.Version}, [2]string{"started", Unit{Name: p.Unit}.startedFile()})
+	_, err = w.RunLast(ctx, h, script, 10*time.Minute)
 	return err
 }
 

@@ -158,7 +158,3 @@ func DigestOf(items ...plan.Item) string {
 	}
 	return host.Digest(text)
 }
-
-// wrapScript wraps a script in a function, so that it only runs if sh received all of it. A truncated
-// script would otherwise run up to the cut.
-func wrapScript(script string) string { return "drover() {\n" + script + "\n}\ndrover\n" }

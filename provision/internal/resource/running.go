@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"strings"
 	"time"
@@ -86,18 +87,8 @@ func (s Set) WithCalicoRules(probes map[string]facts.Snapshot) Set {
 // felixLimit is how long to wait for Calico's rules. Without a restart, Felix writes them again within 3 minutes.
 const felixLimit = 4 * time.Minute
 
-// restartFelix has Felix write its rules at once. Felix ends on SIGHUP, and the supervisor in calico-node starts it
-// again. BIRD and the BGP sessions are not affected.
-//
-// At its start Felix chooses between nftables and legacy iptables by the kubelet's chain KUBE-IPTABLES-HINT. A flush
-// removes that chain too, and the kubelet takes up to a minute to make it again. So the script makes it as the
-// kubelet does. Where the choice could still change, Felix is left to notice the loss by itself.
-const restartFelix = `# drover felix
-PATH=$PATH:/usr/sbin:/sbin
-root=
-` + facts.FindFelix + `hint() { iptables -w 5 -t mangle "$1" KUBE-IPTABLES-HINT >/dev/null 2>&1; }
-case $(iptables -V 2>/dev/null) in *nf_tables*) grep -qs . /proc/net/ip_tables_names || hint -N || : ;; esac
-if hint -S && pid=$(felix); then kill -HUP "$pid" || :; fi`
+//go:embed felix.sh
+var felixScript host.Code
 
 func calicoRules(hostname string, needs []plan.ID) Step {
 	want := plan.State{"rules": "yes"}
@@ -114,7 +105,8 @@ func calicoRules(hostname string, needs []plan.ID) Step {
 			if err != nil {
 				return err
 			}
-			if _, err := h.Run(ctx, host.Script{Text: wrapScript(restartFelix)}.Cmd()); err != nil {
+			script := host.Whole(host.Header("felix", [2]string{"root", ""}) + facts.FindFelix + felixScript)
+			if _, err := h.Run(ctx, host.Script{Text: script}.Cmd()); err != nil {
 				return err
 			}
 			return awaitRules(ctx, w, h, "Calico", felixLimit, func(r facts.Running) facts.Rules { return r.Calico })

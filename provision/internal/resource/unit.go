@@ -3,6 +3,7 @@ package resource
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
@@ -44,10 +45,10 @@ type Unit struct {
 	Ready func(ctx context.Context, w Env, a plan.Action) func(context.Context) error
 	// Prepare is a script that prepares the host for a start with new inputs. It may stop the unit.
 	// It must do nothing when nothing needs to be prepared.
-	Prepare string
+	Prepare host.Code
 	// SmokeTest is a script that runs once after each start. It fails with a message if the unit runs
 	// but does not work.
-	SmokeTest string
+	SmokeTest host.Code
 	// FormerFiles are the unit's files for the previous versions of its programs, where those differ. They are written
 	// if an upgrade is switched back.
 	FormerFiles []host.File
@@ -265,46 +266,29 @@ func (u Unit) start(ctx context.Context, w Env, c plan.Change) error {
 // keptShare divides the readiness timeout of a unit that an earlier run has already started.
 const keptShare = 4
 
+//go:embed start.sh
+var startScript host.Code
+
 // startScript returns the script that starts or restarts the unit. If keep is set, the script does not restart
 // a unit that an earlier run started with the wanted inputs.
-func (u Unit) startScript(c plan.Change, keep bool) string {
-	before, after := u.noteBegun(c, keep)
+func (u Unit) startScript(c plan.Change, keep bool) host.Code {
 	verb := cmp.Or(u.Verb, "restart")
 	if strings.HasPrefix(c.Before["active"], "activating") { // a reload would join a start that waits for a former address
 		verb = "restart"
 	}
-	// A daemon-reload takes most of a second. It is only run if systemd asks for it, or still
-	// considers the unit disabled.
-	return fmt.Sprintf(`set -e
-systemctl enable --quiet --no-reload %[1]s
-case "$(systemctl show --property=NeedDaemonReload,UnitFileState %[1]s)" in
-*NeedDaemonReload=yes* | *UnitFileState=disabled*) systemctl daemon-reload ;;
-esac
-%[6]ssystemctl reset-failed %[1]s 2>/dev/null || :
-%[4]ssystemctl %[2]s %[1]s
-%[5]s%[3]s%[7]s`, host.Quote(u.Name), verb, u.recordStart(c.Action), u.Prepare, u.SmokeTest, before, after)
+	begun := ""
+	if u.notesBegun(c) {
+		begun = begunPrefix
+	}
+	return host.Header("start", [][2]string{
+		{"unit", u.Name}, {"verb", verb}, {"record", u.startedFile()}, {"inputs", u.Item().Want["inputs"]},
+		{"checked_later", host.Flag(u.checkedLater(c.Action))}, {"begun", begun}, {"keep", host.Flag(keep)},
+		{"prepare", string(u.Prepare)}, {"smoke_test", string(u.SmokeTest)},
+	}...) + startScript
 }
 
 // startRecorded is the output of a start script that has already recorded the start.
 const startRecorded = "noted"
-
-// recordStart returns the end of the start script. It records the start of a unit that is active and
-// needs no further checks. Otherwise the start is recorded after the checks. If a power failure
-// loses the record, the unit is restarted once more.
-func (u Unit) recordStart(a plan.Action) string {
-	if u.checkedLater(a) {
-		return ""
-	}
-	// is-active --quiet would also accept a unit that is reloading.
-	return fmt.Sprintf(`if [ "$(systemctl is-active %[1]s)" = active ]; then
-  umask 022
-  mkdir -p %[2]s
-  echo %[3]s >%[4]s.new
-  mv -f %[4]s.new %[4]s
-  echo %[5]s
-fi
-`, host.Quote(u.Name), StartedDir, u.Item().Want["inputs"], host.Quote(u.startedFile()), startRecorded)
-}
 
 // checkedLater reports whether the unit is checked after the start script.
 func (u Unit) checkedLater(a plan.Action) bool { return u.Ready != nil || u.minUptime(a) > 0 }

@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"slices"
 	"strings"
@@ -52,48 +53,21 @@ func (r Release) Apply(ctx context.Context, w Env, _ plan.Change) error {
 	if err != nil {
 		return err
 	}
-	return r.fetch(ctx, w, h, r.trialScript(), r.stagedScript())
+	return r.fetch(ctx, w, h, toStage)
 }
 
-// trialScript returns the shell lines that test-run the program before its directory is renamed into place.
-func (r Release) trialScript() string {
-	return fmt.Sprintf(`for program in ./%[1]s ./bin/%[1]s; do
-  if [ -x $program ]; then $program --version >/dev/null; fi
-done
-`, host.Quote(r.Component))
-}
+var (
+	//go:embed switch.sh
+	switchScript host.Code
+	//go:embed switchback.sh
+	switchBackScript host.Code
+)
 
-// stagedScript returns the shell lines that run after unpacking. They delete all versions except the new one
-// and the targets of "current" and "previous".
-func (r Release) stagedScript() string {
-	return fmt.Sprintf(`sync -f .
-used=$(readlink current)
-before=$(readlink previous) || before=
-for record in */record.drover; do
-  old=${record%%/record.drover}
-  if [ ! -L "$old" ] && [ "$old" != %[1]s ] && [ "$old" != "$used" ] && [ "$old" != "$before" ]; then rm -rf "$old"; fi
-done`, host.Quote(r.Version))
-}
-
-// switchScript returns the script that points "current" to a staged version and "previous" to the old one. An
-// existing "previous" from an interrupted upgrade is kept, because it is the last version known to work.
-// A Final version gets none, because no unit would delete it.
-func (a Artifact) switchScript() string {
-	remember := "if [ ! -e previous ]; then\n" + link("previous", `"$was"`) + "\nfi"
-	if a.Final {
-		remember = ""
-	}
-	return fmt.Sprintf(`# drover switch
-set -eu
-cd %s
-if [ "$(head -n 1 %s/record.drover)" != %s ]; then
-  echo "$PWD/%[2]s is not the release that is wanted: run the same command again" >&2
-  exit 1
-fi
-was=$(readlink current)
-%[4]s
-%[5]s
-`, host.Quote(a.dir()), host.Quote(a.Version), a.SHA256, remember, link("current", host.Quote(a.Version)))
+// switchScript returns the script that points "current" to a staged version, and "previous" to the old one.
+func (a Artifact) switchScript() host.Code {
+	return host.Header("switch", [][2]string{
+		{"dir", a.dir()}, {"version", a.Version}, {"digest", a.SHA256}, {"final", host.Flag(a.Final)},
+	}...) + linkScript + switchScript
 }
 
 // programs returns the components among the inputs of a unit, and then its helpers.
@@ -187,7 +161,8 @@ func (u Unit) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.Chan
 			return "", err
 		}
 	}
-	res, err := h.Run(ctx, host.Script{Text: wrapScript(u.switchBackScript()), Limit: time.Minute}.Cmd())
+	header := host.Header("switch back", [][2]string{{"top", OptDir}, {"programs", strings.Join(u.programs(), " ")}, {"unit", u.Name}}...)
+	res, err := h.Run(ctx, host.Script{Text: host.Whole(header + switchBackScript), Limit: time.Minute}.Cmd())
 	var programs []string
 	for nameAndVersion := range slices.Chunk(strings.Fields(string(res.Stdout)), 2) {
 		programs = append(programs, strings.Join(nameAndVersion, " "))
@@ -204,26 +179,4 @@ func (u Unit) runPrevious(ctx context.Context, w Env, h host.Writer, c plan.Chan
 		err = h.WriteFiles(ctx, []host.File{{Path: u.startedFile(), Content: []byte(before + "\n"), FileMeta: host.FileMeta{Mode: 0o644}}})
 	}
 	return versions, err
-}
-
-// switchBackScript returns the script that switches to the previous versions and restarts the unit. It prints
-// them. Without a previous version it changes nothing.
-func (u Unit) switchBackScript() string {
-	return fmt.Sprintf(`# drover switch back
-set -eu
-back=
-for program in %s; do
-  cd %s/$program
-  if [ -L previous ]; then
-    mv -fT previous current 2>/dev/null || { [ -L current ]; rm -f current; mv -T previous current; }
-    back="$back $program $(readlink current)"
-  fi
-done
-if [ -n "$back" ]; then
-  systemctl daemon-reload
-  systemctl reset-failed %[3]s 2>/dev/null || :
-  echo $back
-  systemctl restart %[3]s
-fi
-`, strings.Join(u.programs(), " "), OptDir, host.Quote(u.Name))
 }

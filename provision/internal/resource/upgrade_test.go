@@ -128,7 +128,7 @@ func TestUpgradeOfAUnit(t *testing.T) {
 	}
 	h := newUpgradedHost(t)
 	w := Env{Hosts: map[string]host.Writer{"node-1": h}}
-	install := func(a Artifact, then string) error {
+	install := func(a Artifact, p purpose) error {
 		text := map[string]string{"1.0.1": "good", "1.0.2": "good", "1.0.3": "bad", "1.0.4": "good", "1.0.5": "dies"}[a.Version]
 		if err := os.MkdirAll(filepath.Join(h.top, "kubelet"), 0o755); err != nil {
 			t.Fatal(err)
@@ -136,11 +136,11 @@ func TestUpgradeOfAUnit(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(h.top, "kubelet", ".sent"), []byte("#!/bin/sh\necho "+text+" "+a.Version+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := h.Run(t.Context(), host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(wrapScript(a.script(fanout.Source{}, "", then)))})
+		_, err := h.Run(t.Context(), host.Script{Text: host.Whole(a.script(fanout.Source{}, p))}.Cmd())
 		return err
 	}
 	first := release("1.0.1", "good")
-	if err := install(first, first.useScript()); err != nil {
+	if err := install(first, toUse); err != nil {
 		t.Fatal(err)
 	}
 	for _, test := range []struct {
@@ -155,7 +155,7 @@ func TestUpgradeOfAUnit(t *testing.T) {
 	} {
 		a := release(test.version, test.state)
 		a.Staged = true
-		if err := install(a, Release{a}.stagedScript()); err != nil {
+		if err := install(a, toStage); err != nil {
 			t.Fatal(err)
 		}
 		if d := cmp.Diff(test.staged, h.links(t)); d != "" {
@@ -193,7 +193,7 @@ func TestReleaseThatDoesNotRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := sentArtifact("http://m/kubelet", text)
-	if _, err := h.Run(t.Context(), host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(wrapScript(a.script(fanout.Source{}, Release{a}.trialScript(), Release{a}.stagedScript())))}); err == nil {
+	if _, err := h.Run(t.Context(), host.Script{Text: host.Whole(a.script(fanout.Source{}, toStage))}.Cmd()); err == nil {
 		t.Error("it is taken for one that runs")
 	}
 	if got := h.links(t); got != "" {
@@ -210,23 +210,20 @@ func TestUpgradeAfterAnInterruptedOne(t *testing.T) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	stage := func(version, text, then string) Artifact {
+	stage := func(version, text string, p purpose) Artifact {
 		a := sentArtifact("http://m/kubelet", text)
 		a.Version, a.Staged = version, true
-		if then == "" {
-			then = Release{a}.stagedScript()
-		}
 		if err := os.WriteFile(filepath.Join(dir, ".sent"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := h.Run(t.Context(), host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(wrapScript(a.script(fanout.Source{}, "", then)))}); err != nil {
+		if _, err := h.Run(t.Context(), host.Script{Text: host.Whole(a.script(fanout.Source{}, p))}.Cmd()); err != nil {
 			t.Fatal(err)
 		}
 		return a
 	}
-	stage("1.0.1", "#!/bin/sh\necho good 1.0.1\n", link("current", "1.0.1"))
+	stage("1.0.1", "#!/bin/sh\necho good 1.0.1\n", toUse)
 	for _, version := range []string{"1.0.2", "1.0.3"} {
-		a := stage(version, "#!/bin/sh\necho bad "+version+"\n", "")
+		a := stage(version, "#!/bin/sh\necho bad "+version+"\n", toStage)
 		if err := a.Apply(t.Context(), w, plan.Change{}); err != nil {
 			t.Fatal(err)
 		}
