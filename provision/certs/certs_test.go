@@ -64,7 +64,7 @@ func TestNoKeyLeavesAHost(t *testing.T) {
 	root := install(t, h, map[pki.CAName]pki.Authority{})
 	text := string(must(os.ReadFile(root + pki.KubeletServerPath)))
 	must(0, os.WriteFile(root+pki.KubeletServerPath, []byte(strings.Replace(text, "-----END CERTIFICATE-----\n", "", 1)), 0o600))
-	out := string(must(hosttest.Local{}.Probe(t.Context(), host.Cmd{Argv: []string{"sh", "-c", script(h, root)}})).Stdout)
+	out := string(must(hosttest.Local{}.Probe(t.Context(), host.Script{Text: script(h, root)}.Cmd())).Stdout)
 	if !strings.Contains(out, marker+"end") || strings.Contains(out, "END EC PRIVATE KEY") || strings.Contains(out, "\nMHcCAQEE") {
 		t.Error(out)
 	}

@@ -2,6 +2,7 @@ package certs
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"strings"
 	"sync"
@@ -53,25 +54,12 @@ type file struct {
 const marker = "@@drover-certs@@ "
 
 // lookScript prints certificates, and none of the keys that a kubelet has in the same files.
-const lookScript = `# drover certs
-export LC_ALL=C
-echo
-for f in %[2]s; do
-[ -e "%[1]s$f" ] || continue
-if [ -L "%[1]s$f" ]; then echo "` + marker + `link $f"; else echo "` + marker + `file $f"; fi
-%[5]s "%[1]s$f" || exit
-echo
-done
-for f in %[3]s; do [ ! -s "%[1]s$f" ] || echo "` + marker + `key $f"; done
-for u in %[4]s; do
-state=$(systemctl show --property=ActiveState --value "$u") || exit
-[ "$state" != active ] || echo "` + marker + `running $u"
-done
-echo "` + marker + `end"
-`
+//
+//go:embed look.sh
+var lookScript host.Code
 
 // script returns the script for a host. root is a prefix of all paths, for tests.
-func script(h inventory.Host, root string) string {
+func script(h inventory.Host, root string) host.Code {
 	var paths, keys []string
 	for _, ca := range authorities(h) {
 		paths, keys = append(paths, ca.Cert.Path), append(keys, ca.Key.Path)
@@ -82,10 +70,13 @@ func script(h inventory.Host, root string) string {
 	for _, k := range kubelets() {
 		paths = append(paths, k.path)
 	}
-	return fmt.Sprintf(lookScript, root, strings.Join(paths, " "), strings.Join(keys, " "), manifests.KubeletUnit+" "+manifests.ControllerUnit, pki.PrintCertificates)
+	return host.Header("certs", [][2]string{
+		{"marker", marker}, {"root", root}, {"paths", strings.Join(paths, " ")}, {"keys", strings.Join(keys, " ")},
+		{"units", manifests.KubeletUnit + " " + manifests.ControllerUnit},
+	}...) + pki.PrintCertificates + lookScript
 }
 
-func look(ctx context.Context, h host.Reader, script string) (found, error) {
+func look(ctx context.Context, h host.Reader, script host.Code) (found, error) {
 	res, err := h.Probe(ctx, host.Script{Text: script}.Cmd())
 	if err != nil {
 		return found{}, err

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
@@ -100,7 +101,7 @@ func (e *etcds) start(h *Host, s *hosttest.State) error {
 	}
 	env := s.Files[manifests.EtcdJoinPath].Content
 	initial := map[string]string{} // member names by peer URL
-	for one := range strings.SplitSeq(between(env, "ETCD_INITIAL_CLUSTER=", "\n"), ",") {
+	for one := range strings.SplitSeq(host.Pairs(env)["ETCD_INITIAL_CLUSTER"], ",") {
 		name, peer, _ := strings.Cut(one, "=")
 		initial[peer] = name
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/url"
 	"path"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -103,11 +102,4 @@ func (f *Fleet) downloadFromPeer(from *url.URL, sum string) host.Result {
 		return host.Result{}
 	}
 	return host.Result{Exit: 69, Stderr: fmt.Appendf(nil, "curl: (22) The requested URL returned error: 404: %s", from)}
-}
-
-// between returns the unquoted text between two markers in a script.
-func between(script, before, after string) string {
-	_, rest, _ := strings.Cut(script, before)
-	word, _, _ := strings.Cut(rest, after)
-	return strings.Trim(word, "'")
 }

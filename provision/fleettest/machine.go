@@ -187,22 +187,16 @@ func (f *Fleet) tunnel(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // bundle simulates the scripts that read the cluster's certificates and keys (the trust bundle) or sign with them.
-// It interprets their echo, cat and openssl lines.
 func bundle(s *hosttest.State, c hosttest.Call) host.Result {
+	v := c.Header().Vars
 	var out strings.Builder
-	for line := range strings.Lines(string(c.Stdin)) {
-		line = strings.TrimSpace(line)
-		if mark, ok := strings.CutPrefix(line, "echo '"); ok {
-			fmt.Fprintln(&out, strings.TrimSuffix(mark, "'"))
-		}
-		if _, name, ok := strings.Cut(line, "] || cat "); ok {
-			out.WriteString(s.Files[name].Content)
-		}
-		if key := between(line, " -sign ", " "); key != "" {
-			fmt.Fprintln(&out, signed(between(line, "echo ", " |"), s.Files[key].Content))
-		}
+	for _, name := range strings.Fields(v["files"]) {
+		fmt.Fprintf(&out, "%s%s\n%s\n", v["marker"], name, s.Files[name].Content)
 	}
-	return host.Result{Stdout: []byte(out.String())}
+	for words := range slices.Chunk(strings.Fields(v["signatures"]), 3) { // section, key, text
+		fmt.Fprintf(&out, "%s%s\n%s\n", v["marker"], words[0], signed(words[2], s.Files[words[1]].Content))
+	}
+	return host.Result{Stdout: []byte(out.String() + v["marker"] + "end\n")}
 }
 
 // signed simulates openssl: it signs base64 text with a PEM key and returns the signature in

@@ -22,24 +22,24 @@ type answer struct {
 	text   []byte
 }
 
-// probed simulates the read-only script with which drover inspects a host. It extracts the requested files,
-// units and sysctls from the script, and prints their state.
+// probed simulates the read-only script with which drover inspects a host. It prints the state of the files, units
+// and sysctls that the header names.
 func (h *Host) probed(s *hosttest.State, c hosttest.Call) host.Result {
-	script := string(c.Stdin)
-	a := &h.probe
-	if !h.Firewall.isWell() || h.Full.Load() || strings.Contains(script, asksClock) { // the cache is neither used nor filled
-		a = &answer{}
-	}
-	// BIRD's output depends on other hosts, so it is not cached.
-	if a.script == script && !strings.Contains(script, "'@@drover@@ bird'") && maps.Equal(a.files, s.Files) && maps.Equal(a.units, s.Units) && maps.Equal(a.sysctl, s.Sysctls) {
+	a, well := &h.probe, h.Firewall.isWell() && !h.Full.Load()
+	if well && a.script == string(c.Stdin) && maps.Equal(a.files, s.Files) && maps.Equal(a.units, s.Units) && maps.Equal(a.sysctl, s.Sysctls) {
 		return host.Result{Stdout: a.text}
 	}
-	text, err := h.probeOutput(s, script)
-	if err != nil {
-		return host.Result{Exit: 64, Stderr: []byte(err.Error())}
+	asked := c.Header()
+	text := h.probeOutput(s, asked)
+	if well && !asks(asked, "bird") && !asksClock(asked) { // BIRD's output depends on other hosts
+		*a = answer{string(c.Stdin), maps.Clone(s.Files), maps.Clone(s.Units), maps.Clone(s.Sysctls), text}
 	}
-	*a = answer{script, maps.Clone(s.Files), maps.Clone(s.Units), maps.Clone(s.Sysctls), text}
 	return host.Result{Stdout: text}
+}
+
+// asks reports whether a probe has a section.
+func asks(probe hosttest.Header, section string) bool {
+	return slices.Contains(strings.Fields(probe.Vars["sections"]), section)
 }
 
 // machineID returns the content of /etc/machine-id. A replacement machine with the same name gets a new ID.
@@ -53,53 +53,17 @@ func (h *Host) machineID() string {
 	return digest(h.Name)[:32]
 }
 
-// probeSections splits a probe script into its sections, by name.
-func probeSections(script string) (map[string]string, error) {
-	sections := map[string]string{}
-	parts := strings.Split(script, "\necho '@@drover@@ ")
-	for _, part := range parts[1:] {
-		name, body, ok := strings.Cut(part, "'\n")
-		if !ok {
-			return nil, fmt.Errorf("fleettest: no section in %q", part)
-		}
-		sections[name] = body
-	}
-	if _, whole := sections["end"]; !whole {
-		return nil, fmt.Errorf("fleettest: a probe without its end:\n%s", script)
-	}
-	return sections, nil
-}
-
-// words returns the unquoted words between two markers, as in `for x in A 'B'; do`.
-func words(body, before, after string) []string {
-	_, rest, ok := strings.Cut(body, before)
-	if !ok {
-		return nil
-	}
-	list, _, _ := strings.Cut(rest, after)
-	out := strings.Fields(list)
-	for i, w := range out {
-		out[i] = strings.Trim(w, "'")
-	}
-	return out
-}
-
 // probeOutput returns what the probe script would print on a real host in state s.
-func (h *Host) probeOutput(s *hosttest.State, script string) ([]byte, error) {
-	sections, err := probeSections(script)
-	if err != nil {
-		return nil, err
-	}
+func (h *Host) probeOutput(s *hosttest.State, asked hosttest.Header) []byte {
 	var out strings.Builder
-	if _, before, ok := strings.Cut(script, "\n(\n"); ok { // the script also reads the cluster's keys
-		before, _, _ = strings.Cut(before, "\n)\necho\n")
+	if before := asked.Vars["nested"]; before != "" { // the script also reads the cluster's keys
 		out.Write(bundle(s, hosttest.Call{Stdin: []byte(before)}).Stdout)
 		out.WriteString("\n")
 	}
 	section := func(name string) { fmt.Fprintf(&out, "@@drover@@ %s\n", name) }
 	section("values")
 	fmt.Fprintf(&out, "==> /etc/machine-id <==\n%s\n\n==> /proc/sys/kernel/hostname <==\n%s\n", h.machineID(), h.Name)
-	for _, file := range words(sections["values"], "head -v -n 1 -- ", " 2>") {
+	for _, file := range asked.Lines("values") {
 		switch file {
 		case "/proc/meminfo":
 			fmt.Fprintf(&out, "\n==> %s <==\nMemTotal:       %d kB\n", file, memoryKiB)
@@ -116,47 +80,47 @@ func (h *Host) probeOutput(s *hosttest.State, script string) ([]byte, error) {
 	}
 	fmt.Fprintf(&out, "\n%s\n", nodeIP(s))
 	section("files")
-	for _, n := range inScope(s, sections["files"]) {
+	for _, n := range inScope(s, asked.Lines("trees"), asked.Lines("paths")) {
 		printFile(&out, n, s.Files[n])
 	}
 	section("certificates")
-	for _, n := range words(sections["certificates"], "for p in ", "; do ") {
+	for _, n := range asked.Lines("pairs") {
 		if text, there := certificates(s, n); there {
 			fmt.Fprintf(&out, ">%s\n%s", n, text)
 		}
 	}
-	if body, verified := sections["digests"]; verified {
+	if asks(asked, "digests") {
 		section("digests")
-		for _, n := range inScope(s, body) {
+		for _, n := range inScope(s, asked.Lines("digested"), nil) {
 			if f := s.Files[n]; f.Kind == hosttest.Regular {
 				fmt.Fprintf(&out, "%s  %s\n", digest(f.Content), n)
 			}
 		}
 	}
 	section("units")
-	for _, u := range words(sections["units"], " -- ", "\n") {
+	for _, u := range asked.Lines("units") {
 		printUnit(&out, s, u)
 	}
 	section("proxies")
 	section("running")
 	out.WriteString(dropIns(s))
-	if strings.Contains(sections["running"], "\ncalico_rules\n") {
+	if asked.Vars["firewall"] != "" {
 		out.WriteString(h.Firewall.lines(s))
 	}
 	section("commands")
-	for _, c := range words(sections["commands"], "for c in ", ";") {
+	for _, c := range asked.Lines("commands") {
 		fmt.Fprintln(&out, c)
 	}
 	section("bird")
-	if _, wanted := sections["bird"]; wanted {
+	if asks(asked, "bird") {
 		out.Write(h.bird(s, hosttest.Call{}).Stdout)
 	}
-	if body, wanted := sections["vitals"]; wanted {
+	if asks(asked, "vitals") {
 		section("vitals")
-		out.WriteString(h.vitals(body))
+		out.WriteString(h.vitals(asked))
 	}
 	section("end")
-	return []byte(out.String()), nil
+	return []byte(out.String())
 }
 
 // large reports whether a file is a program, which a real probe hashes only on request.
@@ -164,30 +128,17 @@ func large(name string) bool {
 	return strings.HasPrefix(name, "/opt/drover/") && !strings.HasSuffix(name, ".drover")
 }
 
-// inScope returns the paths that the script's loops visit: single directories, single files and
-// whole trees.
-func inScope(s *hosttest.State, body string) []string {
+// inScope returns the paths that exist of those in whole trees, and of single ones.
+func inScope(s *hosttest.State, trees, single []string) []string {
 	found := map[string]bool{}
-	for line := range strings.Lines(body) {
-		list := words(line, "for p in ", "; do ")
-		_, test, _ := strings.Cut(line, "; do ")
-		for _, p := range list {
-			f, there := s.Files[p]
-			dir := there && f.Kind == hosttest.Directory
-			switch {
-			case strings.HasPrefix(test, `[ -d "$p" ]`):
-				if dir {
-					found[p] = true
-				}
-			case strings.Contains(test, `[ ! -d "$p" ]`):
-				if there && !dir {
-					found[p] = true
-				}
-			default:
-				for _, n := range s.Below(p) {
-					found[n] = true
-				}
-			}
+	for _, tree := range trees {
+		for _, n := range s.Below(tree) {
+			found[n] = true
+		}
+	}
+	for _, n := range single {
+		if _, there := s.Files[n]; there {
+			found[n] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(found))

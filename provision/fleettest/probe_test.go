@@ -21,15 +21,15 @@ func (p *probed) Probe(_ context.Context, c host.Cmd) (host.Result, error) {
 	if err != nil {
 		return host.Result{}, err
 	}
-	text, err := (&Host{Name: "n"}).probeOutput(&hosttest.State{}, string(script))
+	text := (&Host{Name: "n"}).probeOutput(&hosttest.State{}, hosttest.ReadHeader(string(script)))
 	p.answer = string(text)
-	return host.Result{Stdout: text}, err
+	return host.Result{Stdout: text}, nil
 }
 
 // A simulated host answers each section of a look once, whatever else is asked with it.
 func TestALookIsAnsweredOnce(t *testing.T) {
 	scope := facts.Scope{Paths: []string{"/etc/x"}, Units: []string{"a.service"}, Commands: []string{"sh"}}
-	for name, before := range map[string]string{"alone": "", "with a question before": "echo 'asked before'\n"} {
+	for name, before := range map[string]host.Code{"alone": "", "with a question before": host.Header("trust", [2]string{"files", "asked-before"})} {
 		var p probed
 		snap, printed, err := facts.ProbeAfter(t.Context(), &p, scope, before)
 		if err != nil || snap.Hostname != "n" || !snap.Commands["sh"] {
@@ -40,7 +40,7 @@ func TestALookIsAnsweredOnce(t *testing.T) {
 				t.Errorf("%s: %q is told %d times in:\n%s", name, mark, n, p.answer)
 			}
 		}
-		if strings.Contains(string(printed), "asked before") != (before != "") {
+		if strings.Contains(string(printed), "asked-before") != (before != "") {
 			t.Errorf("%s: before it was printed %q", name, printed)
 		}
 	}

@@ -24,7 +24,7 @@ func (h *Host) surveyed(s *hosttest.State, c hosttest.Call) host.Result {
 		puppet = "puppet=" + puppetProgram + "\n"
 	}
 	nested := ""
-	if script := between(string(c.Stdin), "\nnested() (\n", "\n)\n"); strings.HasPrefix(script, "# drover puppet look\n") {
+	if script := c.Header().Vars["nested"]; hosttest.ReadHeader(script).Name == "puppet look" {
 		res := h.puppetProbe(s, hosttest.Call{Stdin: []byte(script)})
 		nested = fmt.Sprintf("%[1]sstdout\n%[2]s\n%[1]sstderr %[3]d\n%[4]s\n%[1]send\n", "@@drover-nested@@ ", res.Stdout, res.Exit, res.Stderr)
 	}
@@ -66,14 +66,16 @@ func (h *Host) disks() string {
 	return all
 }
 
-// asksClock is in the script of a probe that reads more of the survey than the disks.
-const asksClock = "\nsection begin; "
+// asksClock reports whether a probe reads more of the survey than the disks.
+func asksClock(probe hosttest.Header) bool {
+	return hosttest.ReadHeader(probe.Vars["vitals"]).Vars["changing"] != ""
+}
 
 // vitals simulates the part of the survey that a probe runs.
-func (h *Host) vitals(script string) string {
+func (h *Host) vitals(probe hosttest.Header) string {
 	const mark = "@@drover-survey@@ "
 	out := mark + "disks\n" + h.disks() + mark + "readonly\n"
-	if strings.Contains(script, asksClock) {
+	if asksClock(probe) {
 		out += fmt.Sprintf("%[1]smachine\ncpus=%[2]d\nmemory-kib=%[3]d\nswap-kib=%[4]d\n%[1]sbegin\n%[5]d\n", mark, cores, memoryKiB, h.Swap.Load(), time.Now().Unix())
 	}
 	return out + mark + "end\n"
@@ -83,19 +85,19 @@ func (h *Host) vitals(script string) string {
 // 0.3 ms. The disk of a running etcd is skipped (section "live") unless the script forces the test. The sections
 // "before" and "after" are samples of /proc/stat.
 func (h *Host) measured(s *hosttest.State, c hosttest.Call) host.Result {
-	script := string(c.Stdin)
+	v := c.Header().Vars
 	var out strings.Builder
 	section := func(name, body string) { fmt.Fprintf(&out, "@@drover-measure@@ %s\n%s", name, body) }
 	section("before", "cpu  100 0 100 700 0 0 0 100 0 0\n")
-	if n, _ := strconv.Atoi(between(script, "\nwrites=", "\n")); n > 0 {
-		if s.Units["etcd.service"].Active && between(script, "\nanyway=", "\n") == "" {
+	if n, _ := strconv.Atoi(v["writes"]); n > 0 {
+		if s.Units["etcd.service"].Active && v["anyway"] == "" {
 			section("live", "")
 		} else {
 			section("writes", strings.Repeat("2300 bytes (2.3 kB, 2.2 KiB) copied, 0.002 s, 1.1 MB/s\n", n))
 		}
 	}
-	pings, _ := strconv.Atoi(between(script, "\npings=", "\n"))
-	for _, peer := range strings.Fields(between(script, "\npeers=", "\n")) {
+	pings, _ := strconv.Atoi(v["pings"])
+	for _, peer := range strings.Fields(v["peers"]) {
 		section("ping "+peer, strings.Repeat("64 bytes from "+peer+": icmp_seq=1 ttl=64 time=0.300 ms\n", pings))
 	}
 	section("after", "cpu  150 0 150 799 0 0 0 101 0 0\n")

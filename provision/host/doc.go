@@ -3,6 +3,7 @@
 //
 // Planning only gets a Reader, which has no methods that write, so the types keep a dry run from changing a host.
 //
-// Read-only scripts (probes) are composed with Header and Sections, and run with Query. Output parses what they
-// print. Incomplete output is an error, so that something unreported is never mistaken for absent.
+// A script is the constant text of .sh files (Code), with its values in a Header. Read-only scripts (probes) are run
+// with Query. Output parses what they print. Incomplete output is an error, so that something unreported is never
+// mistaken for absent.
 package host

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"strconv"
 	"strings"
@@ -60,38 +61,15 @@ func Shell(name string, code Code, args ...string) Cmd {
 	return Cmd{Argv: append([]string{"sh", "-c", ": " + name + "\n" + string(code), name}, args...)}
 }
 
-// Variables returns script lines that set shell variables. Each is a pair of name and value.
-func Variables(variables ...[2]string) string {
-	var b strings.Builder
-	for _, v := range variables {
-		b.WriteString(v[0] + "=" + Quote(v[1]) + "\n")
-	}
-	return b.String()
-}
-
-// Sections returns script lines that print an Output with the marker mark. Each section is a pair: its name with
-// any arguments, in which the shell expands variables, and the commands that print its body. A newline is added to
-// each body, because its last line may lack one.
-func Sections(mark string, sections ...[2]string) string {
-	var b strings.Builder
-	for _, s := range sections {
-		fmt.Fprintf(&b, "echo; echo \"%s%s\"\n%s\n", mark, s[0], s[1])
-	}
-	fmt.Fprintf(&b, "echo; echo \"%send\"\n", mark)
-	return b.String()
-}
-
-// nestedMarker starts the sections that Nested prints.
+// nestedMarker starts the sections that nested.sh prints.
 const nestedMarker = "@@drover-nested@@ "
 
-// Nested returns lines that run s as a part of another script, which saves a round trip. s runs in a subshell, so
-// its failure does not end the other script. ParseNested reads what the lines print. The scripts must have
-// different markers.
-func (s Script) Nested() string {
-	return "nested() (\n" + s.Text + "\n)\n" + Sections(nestedMarker,
-		[2]string{"stdout", `{ nested_stderr=$(nested 2>&1 >&3 3>&- </dev/null); nested_exit=$?; } 3>&1`},
-		[2]string{"stderr $nested_exit", `printf %s "$nested_stderr"`})
-}
+// RunNested defines the shell function run_nested. It runs the script in the variable "nested" as a part of another
+// script, which saves a round trip. That is done in a subshell, so its failure does not end the other script.
+// ParseNested reads what the function prints. The scripts must have different markers.
+//
+//go:embed nested.sh
+var RunNested Code
 
 // ParseNested returns the result of a nested script. It fails if text is incomplete.
 func ParseNested(text string) (Result, error) {

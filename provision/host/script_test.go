@@ -14,18 +14,18 @@ const mark = "@@drover-test@@ "
 
 func TestQuerySection(t *testing.T) {
 	h := hosttest.Local{Banner: "a line without its end"}
-	header := host.Header("test", [2]string{"word", "it's $HOME"})
-	query := func(text string) (host.Section, error) {
+	header := host.Header("test", [2]string{"mark", mark}, [2]string{"word", "it's $HOME"})
+	query := func(text host.Code) (host.Section, error) {
 		return host.QuerySection(t.Context(), h, "testing", host.Script{Text: header + text}.Cmd(), mark, "b")
 	}
-	got, err := query(host.Sections(mark, [2]string{"a", "printf a"}, [2]string{"b $LC_ALL", `printf %s "$word"`}))
+	got, err := query(`echo; echo "${mark}a"; echo a; echo "${mark}b $LC_ALL"; echo "$word"; echo "${mark}end"`)
 	if want := (host.Section{Name: "b", Args: "C", Body: "it's $HOME\n"}); err != nil || got != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 	if _, err := query("echo broken >&2; exit 3"); err == nil || err.Error() != "here: testing: exit code 3: broken" {
 		t.Errorf("a script that fails: %v", err)
 	}
-	if _, err := query(host.Sections(mark, [2]string{"b", "exit 0"})); !errors.Is(err, host.ErrTruncated) {
+	if _, err := query(`echo; echo "${mark}b"`); !errors.Is(err, host.ErrTruncated) {
 		t.Errorf("a script that ends early: %v", err)
 	}
 }
@@ -37,8 +37,8 @@ func TestNested(t *testing.T) {
 		"word=other; echo out; echo no >&2; exit 7": {Stdout: []byte("out\n"), Stderr: []byte("no"), Exit: 7},
 		"cat; cat <<EOF\n$word\nEOF":                {Stdout: []byte("kept\n"), Stderr: []byte{}},
 	} {
-		script := host.Header("test", [2]string{"word", "kept"}) +
-			host.Sections(mark, [2]string{"nested", host.Script{Text: text}.Nested()}, [2]string{"after $word", ":"})
+		script := host.Header("test", [][2]string{{"mark", mark}, {"word", "kept"}, {"nested", text}}...) + host.RunNested +
+			`echo "${mark}nested"; run_nested; echo "${mark}after $word"; echo "${mark}end"`
 		out, err := host.Query(t.Context(), hosttest.Local{}, "testing", host.Script{Text: script}.Cmd(), func(r host.Result) (host.Output, error) {
 			return r.Output(mark, "nested", "after")
 		})

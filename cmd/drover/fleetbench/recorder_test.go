@@ -135,13 +135,10 @@ func (r *recorder) sent() string {
 	return out.String()
 }
 
-var (
-	scriptName = regexp.MustCompile(`(?m)^# (drover .*)$`)
-	anyID      = regexp.MustCompile(`\b[0-9a-f]{40}\b`)
-)
+var anyID = regexp.MustCompile(`\b[0-9a-f]{40}\b`)
 
 // sentCommand names a command without what differs from run to run. A script is named by its
-// comments, or by the unit that it starts.
+// header and that of a script within it, or by the unit that it starts.
 func sentCommand(op hosttest.Op) string {
 	words := op.Argv
 	switch {
@@ -149,8 +146,8 @@ func sentCommand(op hosttest.Op) string {
 		return "systemctl enable --quiet --no-reload " + op.Header().Vars["unit"]
 	case words[0] == "sh":
 		var names []string
-		for _, m := range scriptName.FindAllStringSubmatch(string(op.Stdin), -1) {
-			names = append(names, m[1])
+		for h := op.Header(); h.Name != ""; h = hosttest.ReadHeader(h.Vars["nested"]) {
+			names = append(names, "drover "+h.Name)
 		}
 		return strings.Join(names, ", ")
 	case words[0] == "sysctl", words[0] == "drover-write-files", len(words) > 1 && strings.HasPrefix(words[1], "/"):

@@ -98,11 +98,8 @@ func probed(s *hosttest.State, c hosttest.Call) host.Result {
 			fmt.Fprintf(&files, "%x  %s\n", sha256.Sum256([]byte(f.Content)), name)
 		}
 	}
-	_, asked, _ := strings.Cut(string(c.Stdin), "systemctl show ")
-	asked, _, _ = strings.Cut(asked, "\n")
-	_, asked, _ = strings.Cut(asked, " -- ")
-	for _, u := range strings.Fields(asked) {
-		fmt.Fprintf(&units, "Id=%s\nLoadState=not-found\n\n", strings.Trim(u, "'"))
+	for _, u := range c.Header().Lines("units") {
+		fmt.Fprintf(&units, "Id=%s\nLoadState=not-found\n\n", u)
 	}
 	const section = "@@drover@@ %s\n%s\n"
 	var out bytes.Buffer

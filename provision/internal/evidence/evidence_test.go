@@ -20,7 +20,7 @@ import (
 func answering(t *testing.T, out string) *hosttest.Host {
 	h := hosttest.New(t, "n1")
 	h.HandleScript("# drover evidence", func(_ *hosttest.State, c hosttest.Call) host.Result {
-		if !strings.Contains(string(c.Stdin), "-u kubelet.service") {
+		if c.Header().Vars["unit"] != "kubelet.service" {
 			t.Errorf("it asks for another unit: %s", c.Stdin)
 		}
 		return host.Result{Stdout: []byte(out)}

@@ -2,6 +2,7 @@ package evidence
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"regexp"
 	"strings"
@@ -16,13 +17,16 @@ type Rule struct {
 	Handle string // the number by which nft identifies the rule, for example to delete it
 }
 
+//go:embed firewall.sh
+var firewallScript host.Code
+
 // OutgoingRules lists the nftables rules that block all of a host's outgoing connections to a TCP port, to explain
 // a failed connection. Rules for some addresses only and chain policies are omitted, because they may be intended.
 // It takes one SSH round trip, and returns nil if the command cannot be run.
 func OutgoingRules(ctx context.Context, h host.Reader, port int) []Rule {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
-	res, err := h.Probe(ctx, host.Script{Text: host.Header("evidence") + "nft -a list ruleset 2>/dev/null\nexit 0\n"}.Cmd())
+	res, err := h.Probe(ctx, host.Script{Text: host.Header("evidence") + firewallScript}.Cmd())
 	if err != nil {
 		return nil
 	}

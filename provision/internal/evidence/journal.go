@@ -2,25 +2,14 @@ package evidence
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/droverctl/drover/provision/host"
 )
 
 // journalEntries is the number of journal entries to read. A program that keeps crashing writes many
 // entries for each start.
 const journalEntries = 400
-
-// readJournal returns a shell script that prints a systemd unit's invocation ID (which identifies its current
-// start), its restart count, and its last journal entries as JSON.
-func readJournal(unit string) string {
-	return fmt.Sprintf(`systemctl show --property=InvocationID,NRestarts %[1]s
-journalctl --no-pager --all -o json --output-fields=MESSAGE,INVOCATION_ID,_SYSTEMD_INVOCATION_ID -n %[2]d -u %[1]s 2>&1
-`, host.Quote(unit), journalEntries)
-}
 
 // entry is a journal entry. It has the invocation ID of the unit, whether it was written by the
 // unit's processes or by systemd about the unit.
@@ -53,7 +42,7 @@ func (e entry) text() string {
 	return string(raw)
 }
 
-// sinceStart parses the output of readJournal's script and returns the messages since the unit was last started
+// sinceStart parses the section "journal" of unit.sh and returns the messages since the unit was last started
 // explicitly. That covers all automatic restarts, because the latest attempt may not have logged the cause of
 // the failure. Messages of journalctl itself are included. If the invocation ID is missing from the output, all
 // messages are returned.

@@ -2,8 +2,10 @@ package evidence
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -39,12 +41,15 @@ func UnitAndCause(ctx context.Context, h host.Reader, unit string, ports ...uint
 	return strings.Join(append(out, fmt.Sprintf("the journal of %s on %s:\n%s", unit, h.Name(), strings.Join(lines, "\n"))), "\n"), cause
 }
 
-// readUnit returns the output of readJournal's script, and the host's listening sockets.
+//go:embed unit.sh
+var unitScript host.Code
+
+// readUnit returns the section "journal" of unit.sh, and the host's listening sockets.
 func readUnit(ctx context.Context, h host.Reader, unit string) (entries, sockets string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
-	script := host.Header("evidence") + survey.ListenersScript() +
-		host.Sections(marker, [2]string{"journal", readJournal(unit)}, [2]string{"listeners", "listeners"})
+	script := host.Header("evidence", [][2]string{{"marker", marker}, {"unit", unit}, {"entries", strconv.Itoa(journalEntries)}}...) +
+		survey.ListenersScript() + unitScript
 	res, err := h.Probe(ctx, host.Script{Text: script}.Cmd())
 	var journal, listeners host.Section
 	if err == nil {

@@ -2,8 +2,10 @@ package facts
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"net/netip"
+	"strconv"
 	"strings"
 
 	"github.com/droverctl/drover/provision/host"
@@ -16,25 +18,14 @@ type Connections struct {
 	Err           error // why none could be tried
 }
 
-// connect opens 16 connections at once, which the BIG-IP spreads over its next hops, and prints an exit code for each.
-// It uses bash, as a BIG-IP's sshd may forbid forwarding. If one fails, only a second round counts: a pod may just
-// have ended.
-const connect = `round() {
-for _ in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16; do
-{ timeout 2 bash -c ': <"/dev/tcp/$0/$1"' %s %d >/dev/null 2>&1; echo $?; } &
-done </dev/null
-wait
-}
-set +e
-codes=$(round)
-case $codes in *[1-9]*) sleep 1; codes=$(round) ;; esac
-echo "$codes"
-`
+//go:embed connect.sh
+var connectScript host.Code
 
 // Connect opens and closes TCP connections from a BIG-IP to an address, in one command of at most 5 seconds. It
 // returns an error if it could not try, as without bash.
 func Connect(ctx context.Context, h host.Reader, to netip.AddrPort) (Connections, error) {
-	script := host.Script{Text: host.Header("connect") + fmt.Sprintf(connect, to.Addr(), to.Port())}
+	header := host.Header("connect", [][2]string{{"address", to.Addr().String()}, {"port", strconv.Itoa(int(to.Port()))}}...)
+	script := host.Script{Text: header + connectScript}
 	return host.Query(ctx, h, "connect to "+to.String(), script.Cmd(), func(res host.Result) (Connections, error) {
 		c := Connections{To: to}
 		for code := range strings.FieldsSeq(string(res.Stdout)) {

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/droverctl/drover/provision/host"
 )
 
 // The script tells an open port from a closed one, with the real shell.
@@ -15,8 +17,9 @@ func TestConnectionsAreCounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	port := l.Addr().(*net.TCPAddr).Port
+	script := host.Header("connect", [][2]string{{"address", "127.0.0.1"}, {"port", fmt.Sprint(port)}}...) + connectScript
 	for _, code := range []string{"0\n", "1\n"} {
-		out, err := exec.CommandContext(t.Context(), "sh", "-c", fmt.Sprintf(strings.ReplaceAll(connect, "timeout 2 ", ""), "127.0.0.1", port)).Output()
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(string(script), "timeout 2 ", "")).Output()
 		if string(out) != strings.Repeat(code, 16) || err != nil {
 			t.Errorf("%q, %v; want 16 times %q", out, err, code)
 		}

@@ -198,7 +198,7 @@ esac
 			}
 			t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 			scope := Scope{Units: []string{"idle.service", "kubelet.service"}}
-			res, err := local{}.Probe(t.Context(), host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(scope.Script())})
+			res, err := local{}.Probe(t.Context(), host.Script{Text: scope.Script()}.Cmd())
 			if err != nil || strings.Contains(string(res.Stdout), "s3cret") {
 				t.Fatalf("%v\n%s", err, res.Stdout)
 			}
@@ -232,7 +232,7 @@ func TestWhoseFileHasChanged(t *testing.T) {
 }
 
 func TestAnAnswerWithoutItsEndIsNoSnapshot(t *testing.T) {
-	whole, err := local{}.Probe(t.Context(), host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(Scope{}.Script())})
+	whole, err := local{}.Probe(t.Context(), host.Script{Text: Scope{}.Script()}.Cmd())
 	if err != nil {
 		t.Fatal(err)
 	}

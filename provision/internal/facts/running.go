@@ -1,10 +1,12 @@
 package facts
 
 import (
+	_ "embed"
 	"slices"
 	"strings"
 
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/foreign"
 	"github.com/droverctl/drover/provision/internal/health"
 	"github.com/droverctl/drover/provision/internal/survey"
@@ -44,85 +46,31 @@ func (r Rules) Tool() string {
 	return string(r)
 }
 
-// running returns the script of the section "running". It needs $units from the section "units".
-func (s Scope) running() string {
-	firewall := slices.Contains(s.Units, manifests.KubeProxyUnit)
-	script := programs + foreign.Script(firewall)
+var (
+	//go:embed running.sh
+	runningScript host.Code
+	//go:embed rules.sh
+	rulesScript host.Code
+	// FindFelix defines the shell function felix, which prints the PID of Calico's Felix. Paths begin with $root.
+	//
+	//go:embed felix.sh
+	FindFelix host.Code
+)
+
+// running returns the code of the section "running", and its variables. It needs $shown from the section "units".
+func (s Scope) running() (host.Code, [][2]string) {
+	code := foreign.DropInsScript + runningScript
+	firewall, pods := slices.Contains(s.Units, manifests.KubeProxyUnit), ""
 	if firewall {
-		script += FindFelix + rules
+		code += foreign.FirewallScript + FindFelix + rulesScript
 	}
 	if firewall && s.PodNetwork.IsValid() {
-		script += foreign.ObstacleScript(s.PodNetwork)
+		code, pods = code+foreign.ObstaclesScript, s.PodNetwork.String()
 	}
-	return "( set +e; root=\n" + script + ") </dev/null 2>/dev/null"
+	return code, [][2]string{
+		{"root", ""}, foreign.Watched(), {"firewall", host.Flag(firewall)}, {"proxy_config", manifests.KubeProxyConfigPath}, {"pods", pods},
+	}
 }
-
-// programs prints the active units whose main process is frozen, or not the current program in /opt/drover, and sets $proxy,
-// $etcd and $containerd to the PIDs of those units. It starts no process if all are. A file that was replaced under
-// its own name is not printed: the probe of the file tells whether it is intact.
-const programs = `gap='
-
-'; rest=$units$gap proxy= etcd= containerd=
-while [ "$rest" ]; do
-id= pid=0 state=
-for w in ${rest%%"$gap"*}; do
-case $w in Id=*) id=${w#Id=} ;; MainPID=*) pid=${w#MainPID=} ;; ActiveState=*) state=${w#ActiveState=} ;; esac
-done
-rest=${rest#*"$gap"}
-n=${id%.service}
-[ "$state" = active ] && read -r stat <"$root/proc/$pid/stat" && case $stat in *') T '*) echo "frozen $id" ;; esac
-[ "$state" = active ] && [ "$pid" != 0 ] && for f in "$root/opt/drover/$n/current/$n" "$root/opt/drover/$n/current/bin/$n"; do
-case $n in kube-proxy) proxy=$pid ;; etcd) etcd=$pid ;; containerd) containerd=$pid ;; esac
-[ -f "$f" ] && ! [ "$root/proc/$pid/exe" -ef "$f" ] && is=$(readlink "$root/proc/$pid/exe") && f=$(readlink -f "$f") || continue
-[ "${is% (deleted)}" = "$f" ] || printf '%s\n' "program $id $is"
-done
-done
-`
-
-// FindFelix defines a shell function that prints the PID of Felix, the part of calico-node that writes Calico's
-// rules. Any pod may give a process that name, so it must be in the host's network namespace. Paths begin with $root.
-const FindFelix = `felix() {
-for d in $(grep -lsx calico-node "$root"/proc/[0-9]*/comm); do
-d=${d%/comm}
-[ "$(tr '\0' ' ' <"$d/cmdline")" = 'calico-node -felix ' ] && [ "$d/ns/net" -ef "$root/proc/self/ns/net" ] && echo "${d##*/}" && return
-done
-return 1
-}
-`
-
-// rules prints whether the rules of kube-proxy and Calico are there. For each it lists one short chain, from which
-// all other rules are reached. A failure other than "no such chain" proves nothing. Neither do rules that are absent in
-// the first minute of a process, which has to read the API first. /proc/PID/stat has the start in hundredths of a second.
-const rules = `look() {
-out=$(ask "$@") && return
-case $(timeout 5 "$@" 2>&1) in 'Error: No such file or directory'*) out= ;; *) return 1 ;; esac
-}
-settled() {
-read -r up _ <"$root/proc/uptime" && read -r stat <"$root/proc/$1/stat" || return 1
-set -- ${stat##*) }
-[ $((${up%.*} - ${20} / 100)) -ge 60 ]
-}
-proxy_rules() {
-tool= mode=
-while read -r k v; do [ "$k" = mode: ] && mode=$v; done <"$root` + manifests.KubeProxyConfigPath + `"
-case $mode in
-nftables) tool=nft; look nft -t list chain ip kube-proxy nat-prerouting ;;
-iptables | ipvs) tool=iptables; look iptables -w 2 -t nat -S PREROUTING ;;
-*) false ;;
-esac || return
-case $out in *'jump services'* | *KUBE-SERVICES*) echo "proxy $tool" ;; *) settled "$proxy" && echo 'proxy missing' ;; esac
-}
-calico_rules() {
-for x in ${nft:+nft} $xt; do
-if [ "$x" = nft ]; then look nft -t list chain ip filter FORWARD; else look "$x" -w 2 -S FORWARD; fi || { blind=yes; continue; }
-case $out in *cali-*) echo "calico $x"; return ;; esac
-done
-[ "$nft" ] && { look nft -t list chain ip calico filter-FORWARD && [ -z "$out" ] || return; }
-[ -z "$blind" ] && pid=$(felix) && settled "$pid" && echo 'calico missing'
-}
-[ "$proxy" ] && proxy_rules
-calico_rules
-`
 
 // running parses the section "running". It has two lines on a host that is well.
 func (s *parser) running(body string) {

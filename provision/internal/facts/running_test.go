@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
 )
 
 // machine is a directory tree, by relative name. A content that begins with "->" makes a link, and "" removes the
@@ -76,9 +77,10 @@ func (m machine) running(t *testing.T, pods netip.Prefix) string {
 			t.Fatal(err)
 		}
 	}
-	script := Scope{Units: []string{manifests.KubeProxyUnit}, PodNetwork: pods}.running()
-	sh := exec.CommandContext(t.Context(), "sh", "-c", strings.NewReplacer("root=\n", "root="+root+"\n", ":/usr/sbin:/sbin", "").Replace(script)+"; :")
-	sh.Env = []string{"PATH=" + root + "/bin", "units=" + shownUnits}
+	code, variables := Scope{Units: []string{manifests.KubeProxyUnit}, PodNetwork: pods}.running()
+	script := host.Header("test", append(variables, [2]string{"root", root}, [2]string{"shown", shownUnits})...) + code + "section_running; :"
+	sh := exec.CommandContext(t.Context(), "sh", "-c", strings.Replace(string(script), ":/usr/sbin:/sbin", "", 1))
+	sh.Env = []string{"PATH=" + root + "/bin"}
 	out, err := sh.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -1,99 +1,35 @@
 package foreign
 
-import "strings"
+import (
+	_ "embed"
+	"strings"
 
-// Script returns shell code that prints the lines that Settings.Add reads: one for each drop-in that replaces
-// ExecStart and, with firewall, one for each forward chain that drops. It only reads. It changes variables and
-// options, so it belongs in a subshell. All paths begin with $root, which is empty on a host.
-func Script(firewall bool) string {
-	script := "PATH=$PATH:/usr/sbin:/sbin\nfor u in " + strings.Join(units(), " ") + "; do\n" + dropIns + "done\n"
-	if firewall {
-		script += tools + accepts + policies
-	}
-	return script
-}
-
-// dropIns prints the drop-ins of the unit $u that set ExecStart. It reads systemd's directories and does not ask
-// systemd, which knows nothing of drop-ins of a unit that is not installed yet, or that are newer than its last
-// reload. As in systemd, a file hides those of the same name in later directories. Without drop-ins it starts no
-// process.
-const dropIns = `set --; seen=/
-for n in "$u" "${u%%-*}-.service" service; do
-for d in etc/systemd/system.control run/systemd/system.control etc/systemd/system run/systemd/system run/systemd/generator usr/local/lib/systemd/system usr/lib/systemd/system lib/systemd/system; do
-[ -d "$root/$d/$n.d" ] || continue
-for f in "$root/$d/$n.d"/*.conf; do
-case $seen in */"${f##*/}"/*) continue ;; esac
-seen=$seen${f##*/}/
-[ -f "$f" ] && set -- "$@" "$f"
-done; done; done
-[ $# -eq 0 ] || grep -lsE '^[[:space:]]*ExecStart[[:space:]]*=' "$@" | while IFS= read -r f; do printf '%s\n' "drop-in $u $f"; done
-`
-
-// tools finds the programs that show the host's rules. $nft is set if nft is installed. $xt lists the variants of
-// iptables that show what nft does not. $blind is set if the kernel may hold rules that no program shows.
-// iptables-legacy runs only if its table is loaded, because it would load it.
-const tools = `has() { command -v "$1" >/dev/null; }
-ask() { timeout 5 "$@" 2>/dev/null; }
-nft= xt= blind=
-if has nft; then nft=yes; elif has iptables-nft; then xt=iptables-nft; else blind=yes; fi
-[ -r "$root/proc/net/ip_tables_names" ] && while read -r t; do
-[ "$t" = filter ] && if has iptables-legacy; then xt="$xt iptables-legacy"; else blind=yes; fi
-done <"$root/proc/net/ip_tables_names"
-`
-
-// accepts defines a function that succeeds if a chain, or one that it jumps to, has a rule that may accept a new
-// connection through the host. Its arguments are the chain and the command that lists one. It also succeeds if a
-// chain cannot be read or there are too many, so that only a certain drop is reported.
-//
-// These rules do not count: those for the bridges of other container and VM managers, for established connections,
-// ICMP or IPv6, and those of Calico and kube-proxy, which Chain.drops knows. Their chains can be large, and are not
-// read. The exception is Calico's chain for host endpoints, with which Calico accepts all that its policies allow.
-const accepts = `accepts() (
-todo=$1 done=' ' n=0; shift; set -f
-while [ "$todo" ]; do
-c=${todo%% *}; todo=${todo#"$c"}; todo=${todo# }
-case $done in *" $c "*) continue ;; esac
-done="$done$c "; n=$((n + 1))
-[ $n -le 40 ] && rules=$(ask "$@" "$c") || exit 0
-IFS='
-'
-for r in $rules; do
-case $r in
-*'flags dormant'* | *cali-fhfw-* | *cali-from-hep-forward-*) exit 0 ;;
-*' hook '* | -P* | *icmp* | *'ip6 '* | *0x00010000* | *0x10000/*) continue ;;
-*'ifname "docker'* | *'ifname "br-'* | *'ifname "virbr'* | *'ifname "podman'* | *'ifname "lo"'*) continue ;;
-*' -'[io]' docker'* | *' -'[io]' br-'* | *' -'[io]' virbr'* | *' -'[io]' podman'* | *' -'[io]' lo '*) continue ;;
-*new* | *NEW* | *'jump '* | *'goto '*) ;;
-*established* | *ESTABLISHED*) continue ;;
-esac
-case "$r " in *[[:space:]]accept[\ ,]* | *' -j ACCEPT '*) exit 0 ;; esac
-IFS=' 	,'; last=
-for w in $r; do
-case $last in jump | goto | -j | -g)
-case $w in
-cali-FORWARD) todo="${todo:+$todo }cali-from-hep-forward" ;;
-cali-* | KUBE-* | DROP | REJECT | RETURN | LOG | NFLOG | MARK | CONNMARK | TCPMSS) ;;
-*) todo="${todo:+$todo }$w" ;;
-esac
-esac
-last=$w
-done
-done
-done
-exit 1
+	"github.com/droverctl/drover/provision/host"
 )
-`
 
-// policies prints the IPv4 forward chains whose policy is drop and that accept nothing of the cluster's. `nft list
-// chains` reads no rules and no sets; `nft list tables` reads all of them in nft 1.0.6.
-const policies = `[ "$nft" ] && ask nft list chains | grep -E -B1 '^table |hook forward .*policy drop' | while read -r a b c _; do
-case $a in
-table) family=$b table=$c ;;
-chain) chain=$b ;;
-type) case $family in ip | inet) accepts "$chain" nft -t list chain "$family" "$table" || printf '%s\n' "drops nft $family $table $chain" ;; esac ;;
-esac
-done
-for x in $xt; do
-case $(ask "$x" -w 2 -S FORWARD) in '-P FORWARD DROP'*) accepts FORWARD "$x" -w 2 -S || echo "drops $x ip filter FORWARD" ;; esac
-done
-`
+// These scripts define shell functions that print the lines that Settings.Add reads. The functions only read. They
+// change variables and options, so they belong in a subshell. All paths begin with $root, which is empty on a host.
+var (
+	// DropInsScript defines drop_ins, which prints each drop-in that replaces ExecStart. It needs Watched.
+	//
+	//go:embed dropins.sh
+	DropInsScript host.Code
+	// FirewallScript defines find_tools and, to be run after it, drops, which prints each forward chain that drops.
+	//
+	//go:embed firewall.sh
+	FirewallScript host.Code
+	// ObstaclesScript defines obstacles, which starts four processes on a host that is well. It needs find_tools, the
+	// function felix, the pod network in $pods, and in $etcd and $containerd the PIDs of those units if they are active.
+	//
+	//go:embed obstacles.sh
+	ObstaclesScript host.Code
+)
+
+// Watched returns the variable with the units whose drop-ins matter.
+func Watched() [2]string { return [2]string{"watched", strings.Join(units(), " ")} }
+
+// OursScript defines the shell function `ours UNIT`. It succeeds if drover has recorded that it started the unit, or
+// if the unit's file begins with drover's notice. A copy with another tool's header above the notice is that tool's.
+//
+//go:embed ours.sh
+var OursScript host.Code

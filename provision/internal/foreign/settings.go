@@ -15,11 +15,11 @@ const (
 	ForwardCheck = "forward-policy"
 )
 
-// Settings are what Script found on a host. The zero value means that it found nothing or could not look.
+// Settings are what the scripts found on a host. The zero value means that they found nothing or could not look.
 type Settings struct {
 	DropIns []DropIn `json:"drop_ins,omitempty"`
 	Chains  []Chain  `json:"dropping_chains,omitempty"`
-	// Obstacles are the lines of ObstacleScript. Faults tells which of them harm.
+	// Obstacles are the lines of ObstaclesScript. Faults tells which of them harm.
 	Obstacles []string `json:"-"`
 }
 
@@ -37,7 +37,7 @@ type Chain struct {
 	Name   string `json:"name"`
 }
 
-// Add records a line of Script's output. It ignores other lines, and keeps no reference to the line.
+// Add records a line of the scripts' output. It ignores other lines, and keeps no reference to the line.
 func (s *Settings) Add(line string) {
 	switch kind, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " "); kind {
 	case "drop-in":

@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"crypto/tls"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -165,13 +166,11 @@ func forwards(ctx context.Context, on Host) error {
 	return err
 }
 
-// containerdScript asks for containerd's version until it gets it. ctr exits with 1 if it does not; timeout with 124.
-const containerdScript = `timeout %d sh -c 'while "$0" --address %s version >/dev/null; code=$?; [ $code = 1 ]; do sleep 1; done; exit $code' \
-/opt/drover/containerd/current/bin/ctr </dev/null
-`
+//go:embed containerd.sh
+var containerdScript host.Code
 
 func askContainerd(ctx context.Context, on Host) Answer {
-	text := host.Header("containerd") + fmt.Sprintf(containerdScript, limit/time.Second, manifests.ContainerdSocket)
+	text := host.Header("containerd", [][2]string{{"seconds", fmt.Sprint(limit.Seconds())}, {"socket", manifests.ContainerdSocket}}...) + containerdScript
 	a, err := host.Query(ctx, on, "ask containerd", host.Script{Text: text, Limit: 2 * limit}.Cmd(), func(res host.Result) (Answer, error) {
 		if res.Exit == 124 {
 			return Answer{Silent, "does not answer on " + manifests.ContainerdSocket}, nil

@@ -91,7 +91,7 @@ func TestListeningStopsAtTheFirstConnection(t *testing.T) {
    2: 0100007F:0016 0100007F:9C40 01 00000000:00000000 00:00000000 00000000     0        0 13 1
    3: 00000000:0050 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 14 1
 `)
-	out, err := exec.Command("sh", "-c", socketsScript+`listening "$1"`, "sh", table).Output()
+	out, err := exec.Command("sh", "-c", string(socketsScript)+`listening "$1"`, "sh", table).Output()
 	if want := "11 0100007F:0016\n12 00000000:192B\n"; err != nil || string(out) != want {
 		t.Errorf("listening printed %q (%v), want %q", out, err, want)
 	}
@@ -122,7 +122,7 @@ func TestListensBesideConnections(t *testing.T) {
 }
 
 func listens(at netip.AddrPort) error {
-	return exec.Command("sh", "-c", socketsScript+"listens "+ProcAddress(at)).Run()
+	return exec.Command("sh", "-c", string(socketsScript)+"listens "+ProcAddress(at)).Run()
 }
 
 func write(t *testing.T, name, content string) {

@@ -15,7 +15,7 @@ import (
 )
 
 //go:embed measure.sh
-var script string
+var script host.Code
 
 // marker starts each section header in the script's output.
 const marker = "@@drover-measure@@ "
@@ -53,21 +53,18 @@ type Figures struct {
 }
 
 // Script returns the measurement script for the scope.
-func (s Scope) Script() string {
-	writes, anyway, peers := "", "", []string{}
+func (s Scope) Script() host.Code {
+	writes, peers := "", []string{}
 	if s.Writes > 0 {
 		writes = strconv.Itoa(s.Writes)
-	}
-	if s.Live {
-		anyway = "yes"
 	}
 	for _, p := range s.Peers {
 		peers = append(peers, p.String())
 	}
 	return host.Header("measure", [][2]string{
-		{"marker", marker}, {"writes", writes}, {"seconds", strconv.Itoa(int(writeBudget / time.Second))}, {"anyway", anyway},
+		{"marker", marker}, {"writes", writes}, {"seconds", strconv.Itoa(int(writeBudget / time.Second))}, {"anyway", host.Flag(s.Live)},
 		{"peers", strings.Join(peers, " ")}, {"pings", strconv.Itoa(Pings)}, {"data", manifests.EtcdDataDir},
-	}...) + "echo\n" + script // echo ends any partial line from the shell
+	}...) + script
 }
 
 // Take measures a host.

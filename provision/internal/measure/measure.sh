@@ -1,5 +1,6 @@
 section() { echo "$marker$1"; }
 
+echo # ends any partial line from the shell
 section before; head -n 1 /proc/stat
 
 # Whoever runs an etcd here, its commits would wait for these writes.

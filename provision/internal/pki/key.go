@@ -5,10 +5,13 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
+	_ "embed"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/droverctl/drover/provision/host"
 )
 
 // hidden is printed in place of a private key.
@@ -18,16 +21,11 @@ const hidden = "(private key)"
 // a pointer, because fmt cannot call methods on unexported struct fields and would print its value.
 type Key struct{ private *ecdsa.PrivateKey }
 
-// PrintCertificates is a shell command that prints only the whole certificates of the PEM file that follows it, so that a
-// key in the same file stays on its host, also if the file is damaged. For a key it prints KeyMark. It starts no process.
-const PrintCertificates = `certificates() { c=; while read -r l || [ "$l" ]; do case $l in
------BEGIN?CERT*) c='-----BEGIN CERTIFICATE-----' ;;
------END?CERT*) [ -z "$c" ] || printf '%s\n' "$c" '-----END CERTIFICATE-----'; c= ;;
------END*KEY-----*) echo '` + KeyMark + `'; c= ;;
-*[-@\>]*) c= ;;
-*) c="${c:+$c
-$l}" ;;
-esac; l=; done <"$1"; }; certificates`
+// PrintCertificates defines the shell function `certificates FILE`. It prints only the whole certificates of a PEM file, so
+// that a key in the same file stays on its host, also if the file is damaged. For a key it prints KeyMark. It starts no process.
+//
+//go:embed certificates.sh
+var PrintCertificates host.Code
 
 // KeyMark is the line that stands for a key in the output of PrintCertificates.
 const KeyMark = "(key)"

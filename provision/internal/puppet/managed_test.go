@@ -67,7 +67,8 @@ func TestManagedScriptNested(t *testing.T) {
 			t.Fatal(err)
 		}
 		want, wantErr := Query(t.Context(), m, m.agent(), true)
-		out, err := m.run(t.Context(), host.Script{Text: ManagedScript(m.agent().Program).Nested()}.Cmd())
+		header := host.Header("test", [2]string{"nested", string(ManagedScript(m.agent().Program).Text)})
+		out, err := m.run(t.Context(), host.Script{Text: header + host.RunNested + "run_nested"}.Cmd())
 		if err != nil {
 			t.Fatal(err)
 		}

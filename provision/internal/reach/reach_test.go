@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -61,8 +60,6 @@ func (m machine) DialContext(ctx context.Context, _, addr string) (net.Conn, err
 	return near, nil
 }
 
-var assignment = regexp.MustCompile(`(?m)^(\w+)='?([^'\n]*)'?$`)
-
 // with makes the machines.
 func (n *network) with(t *testing.T, names ...string) map[string]Host {
 	hosts := map[string]Host{}
@@ -72,10 +69,7 @@ func (n *network) with(t *testing.T, names ...string) map[string]Host {
 			if r, ok := n.fail[name]; ok {
 				return r
 			}
-			values := map[string]string{}
-			for _, m := range assignment.FindAllStringSubmatch(string(c.Stdin), -1) {
-				values[m[1]] = m[2]
-			}
+			values := c.Header().Vars
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			n.ears[name] = values["addresses"]

@@ -23,8 +23,16 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-//go:embed reset.sh
-var functions string
+var (
+	//go:embed reset.sh
+	functions host.Code
+	//go:embed look.sh
+	lookScript host.Code
+	//go:embed wipe.sh
+	wipeScript host.Code
+	//go:embed forget.sh
+	forgetScript host.Code
+)
 
 // Host lists what drover may have installed on one host, so that a reset can find and remove it.
 type Host struct {
@@ -117,7 +125,7 @@ const marker = "@@drover-reset@@ "
 
 // Look lists what a wipe would remove from the host, and which directories it would keep.
 func (h Host) Look(ctx context.Context, r host.Reader) (traces []Trace, kept []string, err error) {
-	script := host.Script{Text: h.script("# drover reset look", host.Sections(marker, [2]string{"traces", "traces"}))}
+	script := host.Script{Text: h.script("reset look", lookScript)}
 	found, err := host.QuerySection(ctx, r, "looking for what drover made", script.Cmd(), marker, "traces")
 	if err != nil {
 		return nil, nil, err
@@ -139,7 +147,7 @@ const wipeLimit = 10 * time.Minute
 
 // Wipe removes what drover installed and verifies that nothing is left.
 func (h Host) Wipe(ctx context.Context, w host.Writer) error {
-	_, err := w.Run(ctx, host.Script{Text: h.script("# drover reset", "wipe"), Limit: wipeLimit}.Cmd())
+	_, err := w.Run(ctx, host.Script{Text: h.script("reset", wipeScript), Limit: wipeLimit}.Cmd())
 	if err != nil {
 		return err
 	}
@@ -158,14 +166,12 @@ func (h Host) Wipe(ctx context.Context, w host.Writer) error {
 // Forget removes drover's bookkeeping from a host: the cluster lock, its fencing counter (the epoch) and the
 // run history. Call it after Wipe.
 func Forget(ctx context.Context, c lock.Conn) error {
-	res, err := c.RunUnfenced(ctx, host.Cmd{Argv: []string{"sh", "-c", forget, "drover-forget"}})
+	res, err := c.RunUnfenced(ctx, host.Shell("drover-forget", forgetScript, membership.Dir, lock.Dir, lock.EpochDir, history.Dir))
 	if err == nil && res.Exit != 0 {
 		err = fmt.Errorf("%s: removing the fleet's lock: %w", c.Name(), res.Err())
 	}
 	return err
 }
-
-const forget = `: drover-forget; rm -rf -- ` + lock.Dir + ` ` + lock.EpochDir + ` ` + history.Dir + ` || exit; rmdir -- ` + membership.Dir + ` 2>/dev/null; exit 0`
 
 func join(traces []Trace) string {
 	words := make([]string, len(traces))
@@ -177,18 +183,15 @@ func join(traces []Trace) string {
 
 // script returns a shell script: the comment name, the host's variables, the functions of reset.sh, and the commands in
 // end.
-func (h Host) script(name, end string) string {
+func (h Host) script(name string, end host.Code) host.Code {
 	var networks []string
 	for _, n := range h.Networks {
 		networks = append(networks, n.Masked().String())
 	}
-	backups := ""
-	if h.WithBackups {
-		backups = "yes"
-	}
-	return fmt.Sprintf("%s\nwith_backups=%s\nunits=%s\nfiles=%s\ndirs=%s\ncidrs=%s\n%s\n%s\n", name, backups,
-		host.Quote(strings.Join(h.Units, " ")), host.Quote(strings.Join(h.Files, "\n")),
-		host.Quote(strings.Join(h.dirs(), "\n")), host.Quote(strings.Join(networks, " ")), foreign.OursScript+functions, end)
+	return host.Header(name, [][2]string{
+		{"marker", marker}, {"with_backups", host.Flag(h.WithBackups)}, {"units", strings.Join(h.Units, " ")},
+		{"files", strings.Join(h.Files, "\n")}, {"dirs", strings.Join(h.dirs(), "\n")}, {"cidrs", strings.Join(networks, " ")},
+	}...) + foreign.OursScript + functions + end
 }
 
 // systemDirs lists system directories, which are never removed.

@@ -1,5 +1,3 @@
-export LC_ALL=C
-PATH=$PATH:/usr/sbin:/sbin
 note=/var/lib/drover/cluster.drover
 started=/var/lib/drover/started
 

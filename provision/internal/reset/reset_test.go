@@ -65,7 +65,7 @@ func TestOf(t *testing.T) {
 // run runs the functions in a real shell.
 func run(t *testing.T, stdin, script string) string {
 	t.Helper()
-	c := exec.Command("sh", "-c", master().script("# test", script))
+	c := exec.Command("sh", "-c", string(master().script("test", host.Code(script))))
 	c.Stdin = strings.NewReader(stdin)
 	out, err := c.CombinedOutput()
 	if err != nil {
@@ -237,7 +237,7 @@ FAILED
 		t.Run(name, func(t *testing.T) {
 			h := Host{Units: []string{"containerd.service", "etcd.service", "kubelet.service"}, WithBackups: c.withBackups}
 			cmd := exec.Command("unshare", "--mount", "--propagation", "private", "sh", "-s")
-			cmd.Stdin = strings.NewReader(machine + c.layout + h.script("", use+tell))
+			cmd.Stdin = strings.NewReader(machine + c.layout + string(h.script("test", use+tell)))
 			if out, err := cmd.CombinedOutput(); err != nil || string(out) != c.want {
 				t.Errorf("%v\n%s", err, out)
 			}

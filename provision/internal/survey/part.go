@@ -12,28 +12,26 @@ import (
 
 var (
 	//go:embed storage.sh
-	storageScript string
+	storageScript host.Code
 	//go:embed system.sh
-	systemScript string
+	systemScript host.Code
+	//go:embed part.sh
+	partScript host.Code
 )
 
-// Part is shell code that prints some sections of the survey, for another script to include.
-type Part string
+// Part is a script that prints some sections of the survey, for another script to run in a subshell.
+type Part host.Code
 
 // StoragePart reads Facts.Storage.
-func StoragePart() Part { return part("") }
+func StoragePart() Part {
+	return Part(host.Header("vitals", [][2]string{{"marker", marker}, {"changing", ""}}...) + storageScript + partScript)
+}
 
 // ChangingPart reads what is quick to read and can change on a running host: storage, swap, SELinux, the version of
 // cgroups, addresses, the clock, and which of files are missing.
 func ChangingPart(files []string) Part {
-	return part(host.Variables([2]string{"files", strings.Join(files, " ")}) + systemScript + `system
-section addresses; ip -4 -o addr show && section networkend
-section begin; date +%s.%N
-`)
-}
-
-func part(more string) Part {
-	return Part("( set +e; marker='" + marker + "'\n" + storageScript + "storage\n" + more + "section end ) </dev/null 2>/dev/null")
+	header := host.Header("vitals", [][2]string{{"marker", marker}, {"changing", "yes"}, {"files", strings.Join(files, " ")}}...)
+	return Part(header + storageScript + systemScript + partScript)
 }
 
 // ParsePart parses the output of a Part; facts that it does not read are zero. sent and received are the local times

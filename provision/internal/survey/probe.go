@@ -15,14 +15,14 @@ import (
 // This file builds and runs the survey: one read-only shell script that gathers general facts about a host.
 
 //go:embed survey.sh
-var script string
+var script host.Code
 
 //go:embed listeners.sh
-var listenersScript string
+var listenersScript host.Code
 
 // ListenersScript defines the shell function listeners, whose output ParseListeners
 // reads.
-func ListenersScript() string { return listener.SocketsScript() + listenersScript }
+func ListenersScript() host.Code { return listener.SocketsScript() + listenersScript }
 
 // marker starts each section header in the script's output.
 const marker = "@@drover-survey@@ "
@@ -36,16 +36,16 @@ type Scope struct {
 }
 
 // Script returns the survey script for the scope.
-func (s Scope) Script() string { return s.script(":\n") }
+func (s Scope) Script() host.Code { return s.script("") }
 
-// script returns the survey script, which also runs the given lines.
-func (s Scope) script(meanwhile string) string {
+// script returns the survey script, which also runs nested unless that is empty.
+func (s Scope) script(nested host.Code) host.Code {
 	list := func(words []string) string { return strings.Join(words, " ") }
 	return host.Header("survey", [][2]string{
 		{"commands", list(s.Commands)}, {"units", list(s.Units)}, {"names", list(s.Names)}, {"files", list(s.Files)},
-		{"authorities", list(authorities())}, {"marker", marker},
-	}...) + ListenersScript() + foreign.OursScript + sudoScript + storageScript + systemScript + "meanwhile() {\n" + meanwhile + "}\n" +
-		"foreign() (\nroot=\nexec </dev/null 2>/dev/null\n" + foreign.Script(true) + ")\n" + script
+		{"authorities", list(authorities())}, {"marker", marker}, {"root", ""}, foreign.Watched(), {"nested", string(nested)},
+	}...) + host.RunNested + ListenersScript() + foreign.OursScript + foreign.DropInsScript + foreign.FirewallScript +
+		sudoScript + storageScript + systemScript + script
 }
 
 // authorities returns the paths of the cluster's CA certificates.
@@ -69,10 +69,7 @@ const limit = time.Minute
 // ProbeWith is like Probe, but runs another read-only script with the same command, unless that is empty. It
 // returns the result of that script; an exit code other than 0 there does not fail the survey.
 func ProbeWith(ctx context.Context, h host.Reader, s Scope, now func() time.Time, other host.Script) (Facts, host.Result, error) {
-	both := host.Script{Text: s.Script(), Limit: limit + other.Limit}
-	if other.Text != "" {
-		both.Text = s.script(other.Nested())
-	}
+	both := host.Script{Text: s.script(other.Text), Limit: limit + other.Limit}
 	var result host.Result
 	sent := now()
 	f, err := host.Query(ctx, h, "surveying the host", both.Cmd(), func(res host.Result) (Facts, error) {

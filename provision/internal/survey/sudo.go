@@ -17,13 +17,17 @@ import (
 // This file finds out whether sudo on a host logs the input or output of commands. drover transfers private keys
 // over stdin and stdout, so they would end up in such a log.
 
-//go:embed sudo.sh
-var sudoScript string
+var (
+	//go:embed sudo.sh
+	sudoScript host.Code
+	//go:embed asksudo.sh
+	askSudoScript host.Code
+)
 
 // Unlogged returns an error if sudo on the host logs input or output, or if that cannot be determined. Call it before
 // transferring secrets. secrets describes the transfer for the error message.
 func Unlogged(ctx context.Context, h host.Reader, secrets string) error {
-	script := host.Header("sudo") + sudoScript + host.Sections(marker, [2]string{"sudo ${SUDO_USER:-}", "sudolist"})
+	script := host.Header("sudo", [2]string{"marker", marker}) + sudoScript + askSudoScript
 	listed, err := host.QuerySection(ctx, h, "asking sudo what it logs", host.Script{Text: script}.Cmd(), marker, "sudo")
 	if err != nil {
 		return err

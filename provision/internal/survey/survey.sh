@@ -5,7 +5,7 @@ now() { date +%s.%N; }
 section begin; now
 
 # Between the two readings of the clock, so that its duration does not count as an offset.
-section nested; meanwhile
+section nested; [ -z "$nested" ] || run_nested
 
 section os; cat /etc/os-release 2>/dev/null
 
@@ -61,7 +61,7 @@ section units
 # shellcheck disable=SC2086
 systemctl show --property=Id,LoadState,ActiveState,UnitFileState,FragmentPath -- $units || echo "Silent=systemd does not tell of its units: $(systemctl show --property=Version 2>&1 >/dev/null)"
 
-section foreign; foreign
+section foreign; (drop_ins; find_tools; drops) </dev/null 2>/dev/null
 
 section flushes
 for f in /etc/nftables.conf /etc/sysconfig/nftables.conf; do

@@ -91,7 +91,7 @@ func TestListenersUnit(t *testing.T) {
 			); err != nil {
 				t.Fatal(err)
 			}
-			out, err := exec.Command("sh", "-c", strings.ReplaceAll(ListenersScript(), "/proc", proc)+"\nlisteners").Output()
+			out, err := exec.Command("sh", "-c", strings.ReplaceAll(string(ListenersScript()), "/proc", proc)+"\nlisteners").Output()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -121,7 +121,7 @@ func TestALastLineWithoutItsEnd(t *testing.T) {
 	if err := os.WriteFile(resolv, []byte("nameserver 10.0.0.53"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	script := strings.ReplaceAll(Scope{Names: []string{"localhost"}}.Script(), "/etc/resolv.conf", resolv)
+	script := strings.ReplaceAll(string(Scope{Names: []string{"localhost"}}.Script()), "/etc/resolv.conf", resolv)
 	res, err := local{}.Probe(t.Context(), host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(script)})
 	if err != nil {
 		t.Fatal(err)
@@ -207,7 +207,7 @@ func TestAuthorities(t *testing.T) {
 		t.Errorf("-want +got:\n%s", d)
 	}
 	for _, a := range pki.CAs() {
-		if !strings.Contains((Scope{}).Script(), a.Cert.Path) {
+		if !strings.Contains(string(Scope{}.Script()), a.Cert.Path) {
 			t.Errorf("it does not look at %s", a.Cert.Path)
 		}
 	}
@@ -216,7 +216,7 @@ func TestAuthorities(t *testing.T) {
 // The script writes nothing: nowhere but to its own output and to nothing at all,
 // and by no command that is not known to look only.
 func TestTheScriptOnlyLooks(t *testing.T) {
-	for _, m := range regexp.MustCompile(`>+\s*(\S+)`).FindAllStringSubmatch(ListenersScript()+script, -1) {
+	for _, m := range regexp.MustCompile(`>+\s*(\S+)`).FindAllStringSubmatch(string(ListenersScript()+script), -1) {
 		if to := strings.TrimRight(m[1], `;)"`); to != "/dev/null" && to != "&1" {
 			t.Errorf("it writes to %s", to)
 		}
@@ -235,7 +235,7 @@ func runsWithFewPrograms(t *testing.T) {
 	}
 	c := exec.CommandContext(t.Context(), filepath.Join(bin, "sh"), "-s")
 	c.Env = []string{"PATH=" + bin}
-	c.Stdin = strings.NewReader(strings.Replace(Scope{Units: []string{"kubelet.service"}}.Script(), "PATH=$PATH:/usr/sbin:/sbin\n", "", 1))
+	c.Stdin = strings.NewReader(strings.Replace(string(Scope{Units: []string{"kubelet.service"}}.Script()), "PATH=$PATH:/usr/sbin:/sbin\n", "", 1))
 	var out, errs strings.Builder
 	c.Stdout, c.Stderr = &out, &errs
 	if err := c.Run(); err != nil || strings.Contains(errs.String(), "not found") || !strings.HasSuffix(out.String(), marker+"end\n") {

@@ -2,6 +2,7 @@ package trust
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"strings"
@@ -74,32 +75,31 @@ func Read(ctx context.Context, master host.Reader) (*Bundle, error) {
 	})
 }
 
+var (
+	//go:embed files.sh
+	filesScript host.Code
+	//go:embed bundle.sh
+	bundleScript host.Code
+)
+
 // Script returns a script that prints a master's bundle for Parse.
-func Script() string {
-	var script strings.Builder
-	script.WriteString("# drover bundle\nset -e\necho\n")
-	for _, f := range Files() {
-		script.WriteString(printFile(f))
-	}
-	fmt.Fprintf(&script, "echo '%send'\n", marker)
-	return script.String()
+func Script() host.Code {
+	return host.Header("bundle", [][2]string{{"marker", marker}, {"files", strings.Join(pathsOf(Files()), " ")}}...) + filesScript + bundleScript
 }
 
 // marker starts each section header in the output of the scripts that read the bundle.
 const marker = "@@drover-bundle@@ "
 
-// printFile returns the script lines that print a file as a section. The section is empty if the file does not exist.
-func printFile(f pki.File) string {
-	return fmt.Sprintf("echo '%s%s'\n[ ! -f %[2]s ] || cat %[2]s\necho\n", marker, f.Path)
+func pathsOf(files []pki.File) (paths []string) {
+	for _, f := range files {
+		paths = append(paths, f.Path)
+	}
+	return paths
 }
 
 // parseFiles parses script output, which must have a section for each of the files.
 func parseFiles(text []byte, files []pki.File) (*Bundle, error) {
-	var paths []string
-	for _, f := range files {
-		paths = append(paths, f.Path)
-	}
-	out, err := host.ParseOutput(marker, string(text), paths...)
+	out, err := host.ParseOutput(marker, string(text), pathsOf(files)...)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package trust
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -50,21 +51,20 @@ func NewRequest(now time.Time) (*Request, error) {
 // hours for approval or for pods to terminate.
 const remoteSignedValidity = 12 * time.Hour
 
+//go:embed request.sh
+var requestScript host.Code
+
 // Script returns the script for the master. Only openssl on the master reads the CA keys.
-func (r *Request) Script() string {
-	var script strings.Builder
-	script.WriteString("# drover trust\necho\n")
-	for _, f := range publicFiles() {
-		script.WriteString(printFile(f))
-	}
+func (r *Request) Script() host.Code {
+	var signatures []string
 	for _, ca := range pki.CAs() {
 		if draft, ok := r.drafts[ca.Name]; ok {
-			fmt.Fprintf(&script, "echo '%s%s'\necho %s | base64 -d | openssl dgst -sha256 -sign %s 2>/dev/null | base64\n",
-				marker, signature(ca.Name), base64.StdEncoding.EncodeToString(draft.ToSign()), ca.Key.Path)
+			signatures = append(signatures, signature(ca.Name), ca.Key.Path, base64.StdEncoding.EncodeToString(draft.ToSign()))
 		}
 	}
-	fmt.Fprintf(&script, "echo '%send'\n", marker)
-	return script.String()
+	return host.Header("trust", [][2]string{
+		{"marker", marker}, {"files", strings.Join(pathsOf(publicFiles()), " ")}, {"signatures", strings.Join(signatures, " ")},
+	}...) + filesScript + requestScript
 }
 
 // publicFiles returns the bundle's files that are not secret.

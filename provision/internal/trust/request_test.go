@@ -41,14 +41,13 @@ func TestALookTakesNoKey(t *testing.T) {
 	master := func(script string) []byte {
 		// The files are elsewhere, and named as they are on a master.
 		const top = "/etc/kubernetes"
-		script = strings.ReplaceAll(strings.ReplaceAll(script, " "+top, " "+root+top), "'"+marker+root+top, "'"+marker+top)
-		out, err := exec.Command("sh", "-c", script).Output()
+		out, err := exec.Command("sh", "-c", strings.ReplaceAll(script, top, root+top)).Output()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return out
+		return bytes.ReplaceAll(out, []byte(marker+root+top), []byte(marker+top))
 	}
-	said := master(request.Script())
+	said := master(string(request.Script()))
 	if bytes.Contains(said, []byte("PRIVATE")) {
 		t.Error("a key has left the master")
 	}
@@ -88,7 +87,7 @@ func TestALookTakesNoKey(t *testing.T) {
 		t.Error("there is a way in by an authority that signed nothing")
 	}
 	for _, without := range []string{"openssl", "base64"} {
-		_, err := request.Parse(master(strings.ReplaceAll(request.Script(), "| "+without, "| no-such-program 2>/dev/null ")))
+		_, err := request.Parse(master(strings.ReplaceAll(string(request.Script()), "| "+without, "| no-such-program 2>/dev/null ")))
 		if err == nil || !strings.Contains(err.Error(), "nothing was signed with") {
 			t.Errorf("without %s: %v", without, err)
 		}

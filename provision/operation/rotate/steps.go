@@ -2,6 +2,7 @@ package rotate
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"path"
@@ -183,7 +184,9 @@ func (s *stage) forgetKubeconfigs(ctx context.Context, w resource.Env) error {
 }
 
 // certificateScript prints the first certificate of a file that also has a key.
-const certificateScript = `: drover-certificate; ` + pki.PrintCertificates + ` "$1"`
+//
+//go:embed certificate.sh
+var certificateScript host.Code
 
 // checkKubelets reads the certificates that the kubelets have now. They renew these themselves.
 func (s *stage) checkKubelets(ctx context.Context, w resource.Env) error {
@@ -200,7 +203,7 @@ func (s *stage) checkKubelets(ctx context.Context, w resource.Env) error {
 				return err
 			}
 			for _, file := range desired.KubeletCertificates() {
-				res, err := from.Probe(ctx, host.Cmd{Argv: []string{"sh", "-c", certificateScript, "drover-certificate", file}})
+				res, err := from.Probe(ctx, host.Shell("drover-certificate", pki.PrintCertificates+certificateScript, file))
 				if err != nil {
 					return err
 				}

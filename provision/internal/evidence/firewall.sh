@@ -1,0 +1,2 @@
+nft -a list ruleset 2>/dev/null
+exit 0

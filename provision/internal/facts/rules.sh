@@ -1,0 +1,35 @@
+# rules prints whether the rules of kube-proxy and Calico are there. For each it lists one short chain, from which
+# all other rules are reached. A failure other than "no such chain" proves nothing. Neither do rules that are absent in
+# the first minute of a process, which has to read the API first. /proc/PID/stat has the start in hundredths of a second.
+rules() {
+  [ "$proxy" ] && proxy_rules
+  calico_rules
+}
+look() {
+  out=$(ask "$@") && return
+  case $(timeout 5 "$@" 2>&1) in 'Error: No such file or directory'*) out= ;; *) return 1 ;; esac
+}
+settled() {
+  read -r up _ <"$root/proc/uptime" && read -r stat <"$root/proc/$1/stat" || return 1
+  # shellcheck disable=SC2086
+  set -- ${stat##*) }
+  [ $((${up%.*} - ${20} / 100)) -ge 60 ]
+}
+proxy_rules() {
+  tool='' mode=''
+  while read -r k v; do [ "$k" = mode: ] && mode=$v; done <"$root$proxy_config"
+  case $mode in
+    nftables) tool=nft; look nft -t list chain ip kube-proxy nat-prerouting ;;
+    iptables | ipvs) tool=iptables; look iptables -w 2 -t nat -S PREROUTING ;;
+    *) false ;;
+  esac || return
+  case $out in *'jump services'* | *KUBE-SERVICES*) echo "proxy $tool" ;; *) settled "$proxy" && echo 'proxy missing' ;; esac
+}
+calico_rules() {
+  for x in ${nft:+nft} $xt; do
+    if [ "$x" = nft ]; then look nft -t list chain ip filter FORWARD; else look "$x" -w 2 -S FORWARD; fi || { blind=yes; continue; }
+    case $out in *cali-*) echo "calico $x"; return ;; esac
+  done
+  [ "$nft" ] && { look nft -t list chain ip calico filter-FORWARD && [ -z "$out" ] || return; }
+  [ -z "$blind" ] && pid=$(felix) && settled "$pid" && echo 'calico missing'
+}

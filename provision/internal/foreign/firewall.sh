@@ -1,0 +1,70 @@
+has() { command -v "$1" >/dev/null; }
+ask() { timeout 5 "$@" 2>/dev/null; }
+
+# find_tools finds the programs that show the host's rules. $nft is set if nft is installed. $xt lists the variants of
+# iptables that show what nft does not. $blind is set if the kernel may hold rules that no program shows.
+# iptables-legacy runs only if its table is loaded, because it would load it.
+find_tools() {
+  nft='' xt='' blind=''
+  if has nft; then nft=yes; elif has iptables-nft; then xt=iptables-nft; else blind=yes; fi
+  [ -r "$root/proc/net/ip_tables_names" ] && while read -r t; do
+    [ "$t" = filter ] && if has iptables-legacy; then xt="$xt iptables-legacy"; else blind=yes; fi
+  done <"$root/proc/net/ip_tables_names"
+}
+
+# accepts succeeds if a chain, or one that it jumps to, has a rule that may accept a new
+# connection through the host. Its arguments are the chain and the command that lists one. It also succeeds if a
+# chain cannot be read or there are too many, so that only a certain drop is reported.
+#
+# These rules do not count: those for the bridges of other container and VM managers, for established connections,
+# ICMP or IPv6, and those of Calico and kube-proxy, which Chain.drops knows. Their chains can be large, and are not
+# read. The exception is Calico's chain for host endpoints, with which Calico accepts all that its policies allow.
+accepts() (
+  todo=$1 done=' ' n=0; shift; set -f
+  while [ "$todo" ]; do
+    c=${todo%% *}; todo=${todo#"$c"}; todo=${todo# }
+    case $done in *" $c "*) continue ;; esac
+    done="$done$c "; n=$((n + 1))
+    [ $n -le 40 ] && rules=$(ask "$@" "$c") || exit 0
+    IFS='
+'
+    for r in $rules; do
+      case $r in
+        *'flags dormant'* | *cali-fhfw-* | *cali-from-hep-forward-*) exit 0 ;;
+        *' hook '* | -P* | *icmp* | *'ip6 '* | *0x00010000* | *0x10000/*) continue ;;
+        *'ifname "docker'* | *'ifname "br-'* | *'ifname "virbr'* | *'ifname "podman'* | *'ifname "lo"'*) continue ;;
+        *' -'[io]' docker'* | *' -'[io]' br-'* | *' -'[io]' virbr'* | *' -'[io]' podman'* | *' -'[io]' lo '*) continue ;;
+        *new* | *NEW* | *'jump '* | *'goto '*) ;;
+        *established* | *ESTABLISHED*) continue ;;
+      esac
+      case "$r " in *[[:space:]]accept[\ ,]* | *' -j ACCEPT '*) exit 0 ;; esac
+      IFS=' 	,'; last=
+      for w in $r; do
+        case $last in jump | goto | -j | -g)
+          case $w in
+            cali-FORWARD) todo="${todo:+$todo }cali-from-hep-forward" ;;
+            cali-* | KUBE-* | DROP | REJECT | RETURN | LOG | NFLOG | MARK | CONNMARK | TCPMSS) ;;
+            *) todo="${todo:+$todo }$w" ;;
+          esac
+        esac
+        last=$w
+      done
+    done
+  done
+  exit 1
+)
+
+# drops prints the IPv4 forward chains whose policy is drop and that accept nothing of the cluster's. `nft list
+# chains` reads no rules and no sets; `nft list tables` reads all of them in nft 1.0.6.
+drops() {
+  [ "$nft" ] && ask nft list chains | grep -E -B1 '^table |hook forward .*policy drop' | while read -r a b c _; do
+    case $a in
+      table) family=$b table=$c ;;
+      chain) chain=$b ;;
+      type) case $family in ip | inet) accepts "$chain" nft -t list chain "$family" "$table" || printf '%s\n' "drops nft $family $table $chain" ;; esac ;;
+    esac
+  done
+  for x in $xt; do
+    case $(ask "$x" -w 2 -S FORWARD) in '-P FORWARD DROP'*) accepts FORWARD "$x" -w 2 -S || echo "drops $x ip filter FORWARD" ;; esac
+  done
+}

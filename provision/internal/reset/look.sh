@@ -1,0 +1,3 @@
+echo; echo "${marker}traces"
+traces
+echo; echo "${marker}end"

@@ -1,0 +1,3 @@
+echo; echo "${marker}sudo ${SUDO_USER:-}"
+sudolist
+echo; echo "${marker}end"

@@ -1,0 +1,3 @@
+set -e
+print_files
+echo "${marker}end"
