@@ -14,7 +14,7 @@ import (
 
 // Code is code for a POSIX shell. It is the constant text of an embedded .sh file, a Header with values for it, or
 // several of these in a row. No other string is ever converted to Code, so no value can be taken for a command.
-type Code = string
+type Code string
 
 // Script is code that a shell reads from its standard input.
 type Script struct {

@@ -15,6 +15,7 @@ var rules = map[string]func(pkg, reporter){
 	"observation": checkObservation,
 	"words":       checkWords,
 	"fix":         checkFix,
+	"scripts":     checkScripts,
 }
 
 // problems returns the violations of all rules.
@@ -52,11 +53,13 @@ func (tr *tree) testRules(t *testing.T) {
 		return header + `import o "` + observed + `"
 			func f(s *o.State, m o.Lookup, in struct{ *o.State; own int }) {` + statement + "}"
 	}
+	scripting := func(declaration string) string { return header + `import "` + hostPackage + `"; ` + declaration }
 	examples := map[string][]string{ // by the rule that they break
 		"": {
 			importing(module + "provision/operation"),
 			writing("in.State, in.own = s, len(s.UID); m = s.Machines[m.Name]"),
 			header + "// They call the same function.",
+			scripting(`func f(c host.Code, v string) bool { return host.Header("a", [2]string{"v", v})+c != "" }`),
 			header + `const c = "a prefix: to fix" // fix: in a comment`,
 			header + `import "` + module + `inventory/diag"; const c = "  " + diag.FixLabel + "b"`,
 		},
@@ -70,6 +73,10 @@ func (tr *tree) testRules(t *testing.T) {
 		"words": {
 			header + "// Nobody reads it.", header + "/* somebody's */", header + "// It is\n// told.",
 			header + `const c = "a\nwhoever"`, header + "const c = `has the say`", header + `var v = "all the " + "same"`,
+		},
+		"scripts": {
+			scripting(`var s = host.Script{Text: "true"}`), scripting(`func f(v string) host.Code { return host.Code(v) }`),
+			scripting(`func f(c host.Code) host.Code { return c + "true" }`), header + `var argv = []string{"sh", "-c"}`,
 		},
 		"fix": {
 			header + `const c = "a\n  fix: b"`, header + `const c = "%s; fix: %s"`, header + `const c = "a\nfix:"`,

@@ -2,6 +2,7 @@ package desired
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"time"
 
@@ -41,8 +42,8 @@ func (b *builder) images(h inventory.Host, containerd plan.ID) resource.Step {
 				return err
 			}
 			tried = true
-			argv := []string{"sh", "-c", pullScript, "drover-pull", resource.OptDir + "/containerd/current/bin/ctr", manifests.ContainerdCertsDir}
-			_, err = out.Run(ctx, host.Cmd{Argv: append(argv, b.networkImages()...), Limit: pullLimit})
+			args := append([]string{ctr, manifests.ContainerdCertsDir}, b.networkImages()...)
+			_, err = out.Run(ctx, host.Shell("drover-pull", pullScript, args...).Within(pullLimit))
 			if err != nil && ctx.Err() == nil {
 				w.AddNote(fmt.Sprintf("%s: the images for its network could not be pulled yet: %v", h.Name, err))
 				return nil // if the SSH connection was lost, the next step reports that
@@ -54,10 +55,9 @@ func (b *builder) images(h inventory.Host, containerd plan.ID) resource.Step {
 
 // pullScript pulls images into k8s.io, the containerd namespace that the kubelet uses. It reads containerd's hosts
 // directory, so that the same registry mirrors apply.
-const pullScript = `: drover-pull; ctr=$1 hosts=$2; shift 2
-for image; do
-	"$ctr" --namespace k8s.io images pull --hosts-dir "$hosts" "$image" >/dev/null || exit 1
-done`
+//
+//go:embed pull.sh
+var pullScript host.Code
 
 // networkImages returns the images that a host needs before its first pod gets an address.
 func (b *builder) networkImages() []string {

@@ -3,6 +3,7 @@ package desired
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -208,11 +209,11 @@ func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, j
 				return err
 			}
 			given = c.Before == nil
-			argv := []string{"sh", "-c", joinScript, "drover-join", manifests.KubeletUnit, manifests.KubeletBootstrapKubeconfig}
+			args := []string{manifests.KubeletUnit, manifests.KubeletBootstrapKubeconfig}
 			for _, f := range files[1:] {
-				argv = append(argv, f.Path)
+				args = append(args, f.Path)
 			}
-			_, err = out.Run(ctx, host.Cmd{Argv: append(argv, kubeletServerCert, kubeletClientCert), Limit: joinLimit})
+			_, err = out.Run(ctx, host.Shell("drover-join", joinScript, append(args, kubeletServerCert, kubeletClientCert)...).Within(joinLimit))
 			return err
 		},
 	}, func() bool { return given }
@@ -237,12 +238,9 @@ func joinID(h inventory.Host) plan.ID { return plan.NewID(h.Name, "kubelet", "jo
 // joinScript links the credentials to the names that the kubelet reads. The client certificate
 // comes last, because it marks the host as joined. A running kubelet is restarted to read them, and so is
 // kube-proxy, which may not be installed yet. A bootstrap kubeconfig of an older join is deleted.
-const joinScript = `: drover-join; set -e
-ln -sfn "$3" "$5"
-ln -sfn "$4" "$6"
-rm -f -- "$2"
-systemctl try-restart "$1"
-systemctl try-restart ` + manifests.KubeProxyUnit + ` 2>/dev/null || :`
+//
+//go:embed join.sh
+var joinScript host.Code
 
 // joinLimit is how long a kubelet may take to start.
 const joinLimit = 3 * time.Minute

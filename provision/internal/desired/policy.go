@@ -91,10 +91,12 @@ func canRestartKubelet(h inventory.Host) func(context.Context, resource.Env) err
 	}
 }
 
+//go:embed policy.sh
+var policyScript host.Code
+
 // current returns the policy in the state file, or "" if there is none.
 func (p policy) current(ctx context.Context, h host.Reader) (string, error) {
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-c", `: drover-policy
-[ ! -e "$1" ] || cat "$1"`, "drover-policy", p.file}})
+	res, err := h.Probe(ctx, host.Shell("drover-policy", policyScript, p.file))
 	if err != nil {
 		return "", err
 	}

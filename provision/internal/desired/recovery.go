@@ -2,6 +2,7 @@ package desired
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"strings"
 
@@ -67,7 +68,7 @@ func Stopped(name string, needs ...plan.ID) resource.Step {
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			h, err := w.Host(name)
 			if err == nil {
-				_, err = h.Run(ctx, host.Cmd{Argv: append([]string{"sh", "-c", stopScript, "drover-stop-lost"}, units...), Limit: joinLimit})
+				_, err = h.Run(ctx, host.Shell("drover-stop-lost", stopScript, units...).Within(joinLimit))
 			}
 			return err
 		},
@@ -75,13 +76,9 @@ func Stopped(name string, needs ...plan.ID) resource.Step {
 }
 
 // stopScript kills units, because an API server that stops by itself serves on for some time.
-const stopScript = `: drover-stop-lost
-for u; do
-	systemctl stop --no-block "$u" && systemctl kill --signal=KILL "$u"
-	systemctl disable --quiet --no-reload "$u"
-done 2>/dev/null
-for u; do systemctl stop "$u"; done 2>/dev/null
-systemctl daemon-reload`
+//
+//go:embed stoplost.sh
+var stopScript host.Code
 
 // ControlPlane returns what a master needs to serve the API as the only member of etcd: no kubelet, and no API object.
 // Its etcd is not given initial settings, and so does not start, before the step with the ID data has put its data in

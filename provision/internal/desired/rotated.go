@@ -2,7 +2,7 @@ package desired
 
 import (
 	"context"
-	"slices"
+	_ "embed"
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
@@ -40,9 +40,9 @@ func KubeletCertificates() []string { return []string{kubeletServerCert, kubelet
 func ReissueID(hostname string) plan.ID { return plan.NewID(hostname, "kubelet", "certificates") }
 
 // relinkScript links new credentials to the names that the kubelet reads.
-const relinkScript = `: drover-relink; set -e
-ln -sfn "$1" "$3"
-ln -sfn "$2" "$4"`
+//
+//go:embed relink.sh
+var relinkScript host.Code
 
 // reissue returns the step that gives a kubelet certificates of the CA that signs now. The kubelet and kube-proxy have
 // it as an input. There is none while the cluster has its first CA.
@@ -80,8 +80,8 @@ func (b *builder) reissue(h inventory.Host) []resource.Step {
 			if err := out.WriteFiles(ctx, []host.File{server, client}); err != nil {
 				return err
 			}
-			argv := slices.Concat([]string{"sh", "-c", relinkScript, "drover-relink", server.Path, client.Path}, KubeletCertificates())
-			if _, err := out.Run(ctx, host.Cmd{Argv: argv}); err != nil {
+			args := append([]string{server.Path, client.Path}, KubeletCertificates()...)
+			if _, err := out.Run(ctx, host.Shell("drover-relink", relinkScript, args...)); err != nil {
 				return err
 			}
 			return w.WriteLast(ctx, out, host.File{Path: KubeletIssuerPath, Content: []byte(issuer + "\n"), FileMeta: host.FileMeta{Mode: 0o644}})

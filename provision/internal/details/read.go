@@ -2,6 +2,7 @@ package details
 
 import (
 	"context"
+	_ "embed"
 	"encoding/base64"
 	"strconv"
 	"sync"
@@ -21,13 +22,11 @@ const (
 
 // readScript prints the first $1 bytes of each file named by the other arguments. The content is
 // base64-encoded so that it cannot be mistaken for the marker line that separates the files.
-const (
-	marker     = "@@drover-contents@@ "
-	readScript = `: drover-contents
-limit=$1; shift
-for f; do echo '` + marker + `file'; [ ! -f "$f" ] || head -c "$limit" -- "$f" | base64; done
-echo '` + marker + `end'`
-)
+//
+//go:embed read.sh
+var readScript host.Code
+
+const marker = "@@drover-contents@@ "
 
 // changesPublicFile reports whether a change replaces the content of a regular file that is world-readable
 // both before and after. Other files, such as kubeconfigs, may hold secrets and are never read.
@@ -74,7 +73,7 @@ func readCurrent(ctx context.Context, edits []edit, reader func(string) host.Rea
 }
 
 func readFiles(ctx context.Context, h host.Reader, paths []string) ([][]byte, error) {
-	cmd := host.Cmd{Argv: append([]string{"sh", "-c", readScript, "drover-contents", strconv.Itoa(maxFileSize)}, paths...)}
+	cmd := host.Shell("drover-contents", readScript, append([]string{strconv.Itoa(maxFileSize)}, paths...)...)
 	out, err := host.Query(ctx, h, "reading files", cmd, func(res host.Result) (host.Output, error) { return res.Output(marker) })
 	if err != nil {
 		return nil, err

@@ -103,7 +103,7 @@ func Unfinished(runs []Run, name string) (m Machine, unfinished bool) {
 const MostIDs = 30
 
 //go:embed history.sh
-var script string
+var script host.Code
 
 // limit is the timeout for reading or appending to a host's history.
 const limit = 10 * time.Second
@@ -119,7 +119,7 @@ func Append(ctx context.Context, w host.Writer, r Run) error {
 }
 
 func command(verb, line string) host.Cmd {
-	return host.Cmd{Argv: []string{"sh", "-c", script, "drover-history", verb, Dir, strconv.Itoa(maxLines), line}, Limit: limit}
+	return host.Shell("drover-history", script, verb, Dir, strconv.Itoa(maxLines), line).Within(limit)
 }
 
 // Read returns the records in a host's history.

@@ -1,4 +1,4 @@
-: drover-history; set -u; umask 077
+set -u; umask 077
 verb=$1 dir=$2 keep=$3 line=$4
 runs=$dir/runs.jsonl
 case $verb in

@@ -3,6 +3,7 @@ package local
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"os"
@@ -26,11 +27,11 @@ type Service struct {
 // Name returns the name of the host.
 func (s Service) Name() string { return s.Host.Name() }
 
-// serviceScript runs a command, and leaves its exit code and the end of each output in files beside the script.
+// serviceScript runs the file "command", and leaves its exit code and the end of each output in other files beside it.
 // `systemd-run --pipe` would be shorter, but it needs D-Bus.
-const serviceScript = `d=${0%%/*}
-{ { %s 3>&-; echo $? >"$d/exit"; } 2>&1 >&3 | tail -c 65536 >"$d/stderr"; } 3>&1 | tail -c 65536 >"$d/stdout"
-`
+//
+//go:embed service.sh
+var serviceScript host.Code
 
 // Run is like Host.Run, but ignores c.Stdin and keeps the last 64 KiB of each output.
 func (s Service) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
@@ -40,7 +41,8 @@ func (s Service) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
 	}
 	defer os.RemoveAll(dir)
 	script := filepath.Join(dir, "script")
-	if err := os.WriteFile(script, fmt.Appendf(nil, serviceScript, host.Cmd{Argv: c.Argv}), 0o600); err != nil {
+	line := host.Cmd{Argv: c.Argv}.String() // not in the unit, which every user can read: it may have secrets
+	if err := cmp.Or(os.WriteFile(script, []byte(serviceScript), 0o600), os.WriteFile(filepath.Join(dir, "command"), []byte(line), 0o600)); err != nil {
 		return host.Result{}, err
 	}
 	// For a oneshot service, systemd-run waits until the command has ended. User= sets HOME.

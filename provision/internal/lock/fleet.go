@@ -18,7 +18,7 @@ import (
 )
 
 //go:embed lock.sh
-var script string
+var script host.Code
 
 // DefaultTTL is the default lifetime of a claim, the file on a master by which a drover run requests the
 // lock. It exceeds the delays of a master whose disk is busy during bootstrap.
@@ -104,10 +104,8 @@ func (f Fleet) command(c call) host.Cmd {
 	for i, run := range c.override {
 		override[i] = cmp.Or(run, "?")
 	}
-	return host.Cmd{Limit: callLimit, Argv: []string{
-		"sh", "-c", script, "drover-lock", c.verb, f.Dir, strconv.FormatUint(c.epoch, 10), c.claim.Run,
-		strconv.Itoa(int(f.TTL / time.Second)), strings.Join(override, ","), c.claim.text(), "/proc",
-	}}
+	return host.Shell("drover-lock", script, c.verb, f.Dir, strconv.FormatUint(c.epoch, 10), c.claim.Run,
+		strconv.Itoa(int(f.TTL/time.Second)), strings.Join(override, ","), c.claim.text(), "/proc").Within(callLimit)
 }
 
 // ask runs lock.sh on one master.

@@ -1,4 +1,4 @@
-: drover-lock; set -u; umask 077
+set -u; umask 077
 export LC_ALL=C
 verb=$1 dir=$2 epoch=$3 run=$4 ttl=$5 over=$6 claim=$7 proc=$8
 mine=$dir/$epoch.drover

@@ -3,6 +3,7 @@ package observed
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -205,9 +206,12 @@ func sameLogin(a, b inventory.SSH) bool {
 	return a.User == b.User && a.Port == b.Port && a.Jump == b.Jump && a.HostKey == b.HostKey && a.IdentityFile == b.IdentityFile
 }
 
+//go:embed address.sh
+var addressScript host.Code
+
 // hasAddress reports whether an interface of a machine has an address.
 func hasAddress(ctx context.Context, r host.Reader, at netip.Addr) (bool, error) {
-	ask := host.Cmd{Argv: []string{"sh", "-c", `: drover-address; PATH=$PATH:/usr/sbin:/sbin; exec ip -o address show to "$1"`, "drover-address", at.String()}}
+	ask := host.Shell("drover-address", addressScript, at.String())
 	return host.Query(ctx, r, "reading its addresses", ask, func(res host.Result) (bool, error) {
 		if res.Exit != 0 {
 			return false, res.Err()

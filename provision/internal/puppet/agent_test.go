@@ -400,9 +400,9 @@ func TestAHoldWithoutATimerIsTold(t *testing.T) {
 // lookWith queries an agent with the given installation.
 func (m machine) lookWith(t *testing.T, at install, managed string) Status {
 	t.Helper()
-	out, err := m.run(t.Context(), host.Cmd{Argv: []string{"sh", "-s"}, Stdin: strings.NewReader(host.Header("puppet look", [][2]string{
+	out, err := m.run(t.Context(), host.Script{Text: host.Header("puppet look", [][2]string{
 		{"marker", marker}, {"puppet", at.program}, {"config", at.config}, {"state", at.state}, {"lock", ""}, {"disabled", ""}, {"managed", managed}, {"most", strconv.Itoa(maxCatalog)},
-	}...) + stateScript + lookScript)})
+	}...) + stateScript + lookScript}.Cmd())
 	if err != nil || out.Exit != 0 {
 		t.Fatalf("%v: %s", err, out.Stderr)
 	}

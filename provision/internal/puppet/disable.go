@@ -135,7 +135,7 @@ type UnfencedRunner interface {
 // Release enables an agent that the given run has disabled. Agents that were disabled by others
 // stay disabled.
 func Release(ctx context.Context, c UnfencedRunner, a Agent, run string) error {
-	res, err := c.RunUnfenced(ctx, host.Cmd{Argv: []string{"sh", "-c", releaseScript, "drover-puppet-release", a.Lock, run, NotePath}})
+	res, err := c.RunUnfenced(ctx, host.Shell("drover-puppet-release", releaseScript, a.Lock, run, NotePath))
 	if err == nil && res.Exit != 0 {
 		err = fmt.Errorf("%s: enabling Puppet's agent: %w", c.Name(), res.Err())
 	}

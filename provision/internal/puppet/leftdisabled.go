@@ -52,7 +52,7 @@ func LeftDisabled(hostname string, run func() string) resource.Step {
 			case res.Exit != 0:
 				return fmt.Errorf("%s: reading which run has disabled Puppet's agent: %s", hostname, why)
 			}
-			_, err = h.Run(ctx, host.Cmd{Argv: []string{"sh", "-c", releaseScript, "drover-puppet-release", n.Lock, n.Run, NotePath}})
+			_, err = h.Run(ctx, host.Shell("drover-puppet-release", releaseScript, n.Lock, n.Run, NotePath))
 			return err
 		},
 	}

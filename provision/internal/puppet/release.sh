@@ -1,4 +1,4 @@
-: drover-puppet-release; disabled=$1 run=$2 note=$3
+disabled=$1 run=$2 note=$3
 # first FILE: its first line. One that is there and cannot be read may be this run's.
 first() { line=; [ ! -e "$1" ] || line=$(head -n 1 -- "$1") || [ ! -e "$1" ] || exit 74; }
 first "$disabled"

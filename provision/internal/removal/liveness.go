@@ -2,6 +2,7 @@ package removal
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"strings"
@@ -118,7 +119,7 @@ func (n Node) checkMachine(ctx context.Context, w resource.Env) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	cmd := host.Cmd{Argv: []string{"sh", "-c", livenessScript, "drover-life", manifests.KubeletUnit}}
+	cmd := host.Shell("drover-life", livenessScript, manifests.KubeletUnit)
 	running, err := host.QuerySection(ctx, h, "check for a running kubelet or containers", cmd, marker, "running")
 	if err != nil {
 		return "", err
@@ -135,12 +136,6 @@ const marker = "@@drover-removal@@ "
 
 // livenessScript reports what is running. A service whose state is unknown counts as running.
 // Containers are found by their cgroups, which outlive their shims.
-const livenessScript = `: drover-life
-echo "` + marker + `running"
-case $(systemctl is-active "$1") in inactive | failed | unknown) ;; *) echo "its kubelet" ;; esac
-n=0
-for c in /proc/[0-9]*/cgroup; do
-	if grep -qs kubepods "$c"; then n=$((n + 1)); fi
-done
-if [ "$n" -gt 0 ]; then echo "$n processes of pods"; fi
-echo "` + marker + `end"`
+//
+//go:embed liveness.sh
+var livenessScript host.Code

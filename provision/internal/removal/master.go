@@ -2,6 +2,7 @@ package removal
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"slices"
 	"strings"
@@ -153,28 +154,14 @@ func (in Inputs) stopped(n Node, kind, what string, units []string, needs []plan
 
 // controlPlaneCommand returns the command that stops units of a master ("stop") or lists those that run ("look").
 func controlPlaneCommand(verb string, units []string) host.Cmd {
-	return host.Cmd{Argv: append([]string{"sh", "-c", controlPlaneScript, "drover-retire", verb, resource.StartedDir}, units...)}
+	return host.Shell("drover-retire", controlPlaneScript, append([]string{verb, resource.StartedDir}, units...)...)
 }
 
 // controlPlaneScript takes the verb, the directory in which drover records the units that it started, and the units. It
 // skips units without such a record. A unit whose start waits for another has a job, and counts as running.
-const controlPlaneScript = `: drover-retire
-verb=$1 started=$2
-shift 2
-running=
-for u; do
-	[ -e "$started/$u.drover" ] || continue
-	case $(systemctl is-active "$u")$(systemctl show --property=Job "$u" | tr -dc 1-9) in
-	inactive | failed | unknown) ;;
-	*) running="$running $u" ;;
-	esac
-done
-if [ "$verb" = look ]; then
-	echo "` + marker + `running$running"
-	echo "` + marker + `end"
-elif [ -n "$running" ]; then
-	systemctl stop $running
-fi`
+//
+//go:embed retire.sh
+var controlPlaneScript host.Code
 
 // EtcdMember returns the etcd member of a master, or nil. A member that never started has no name and is
 // found by its address.

@@ -170,7 +170,7 @@ func TestLifeScript(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\necho "+says), 0o755); err != nil { // it is executed
 			t.Fatal(err)
 		}
-		c := exec.Command("sh", "-c", livenessScript, "drover-life", "kubelet.service")
+		c := exec.Command("sh", "-c", string(livenessScript), "drover-life", "kubelet.service")
 		c.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
 		out, err := c.Output()
 		if err != nil {

@@ -3,6 +3,7 @@ package resource
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -140,10 +141,12 @@ func (f Fact) Observe(_ context.Context, seen Observation) (plan.State, error) {
 // remains, as a sign to the next run that the host may have changed. The file stays world-readable.
 const changingMode = 0o444
 
+//go:embed changing.sh
+var changingScript host.Code
+
 // Changing sets a host's fact file, if it exists, to changingMode. Call it before changing the host.
 func Changing(ctx context.Context, w host.Writer) error {
-	const script = `: drover-fact-changing; [ ! -f "$1" ] || chmod -- "$2" "$1"`
-	_, err := w.Run(ctx, host.Cmd{Argv: []string{"sh", "-c", script, "drover-fact-changing", FactPath, fmt.Sprintf("%04o", changingMode)}})
+	_, err := w.Run(ctx, host.Shell("drover-fact-changing", changingScript, FactPath, fmt.Sprintf("%04o", changingMode)))
 	return err
 }
 

@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"strings"
 	"time"
@@ -39,11 +40,13 @@ func (u Unit) checkUptime(ctx context.Context, h host.Reader, least time.Duratio
 	return err
 }
 
+//go:embed uptime.sh
+var uptimeScript host.Code
+
 // uptime returns how long the unit's main process has been running. Too many restarts are a permanent error, which
 // makes the caller stop waiting for the unit.
 func (u Unit) uptime(ctx context.Context, h host.Reader) (time.Duration, error) {
-	res, err := h.Probe(ctx, host.Cmd{Argv: []string{"sh", "-c", `: drover-lasts
-systemctl show --property=NRestarts,ExecMainStartTimestampMonotonic "$1"; read -r up _ </proc/uptime; echo "uptime=$up"`, "drover-lasts", u.Name}})
+	res, err := h.Probe(ctx, host.Shell("drover-lasts", uptimeScript, u.Name))
 	if err != nil {
 		return 0, err
 	}

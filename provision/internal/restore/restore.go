@@ -18,7 +18,7 @@ import (
 )
 
 //go:embed restore.sh
-var script string
+var script host.Code
 
 // limit is the timeout of a command that copies etcd's data, which may be gigabytes.
 const limit = 30 * time.Minute
@@ -64,11 +64,11 @@ func (m Member) SetAside(ctx context.Context, survivor host.Writer, now time.Tim
 func (m Member) run(ctx context.Context, survivor host.Writer, verb string, number int64, stdin io.Reader) error {
 	// The token decides the IDs of the cluster and the member, so that the former members reject both.
 	token := fmt.Sprintf("%s-recovery-%d", m.UID, m.When.Unix())
-	_, err := survivor.Run(ctx, host.Cmd{Limit: limit, Stdin: stdin, Argv: []string{
-		"sh", "-c", script, "drover-etcd-restore", verb, manifests.EtcdDataDir, m.Before(), manifests.EtcdBinDir,
+	cmd := host.Shell("drover-etcd-restore", script, verb, manifests.EtcdDataDir, m.Before(), manifests.EtcdBinDir,
 		m.Survivor, manifests.EtcdPeerURL(m.Address), token, strconv.FormatInt(number, 10), m.From,
-		manifests.EtcdUnit, manifests.APIServerUnit, manifests.ControllerManagerUnit, manifests.SchedulerUnit, manifests.ControllerUnit,
-	}})
+		manifests.EtcdUnit, manifests.APIServerUnit, manifests.ControllerManagerUnit, manifests.SchedulerUnit, manifests.ControllerUnit)
+	cmd.Limit, cmd.Stdin = limit, stdin
+	_, err := survivor.Run(ctx, cmd)
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		return fmt.Errorf("%s: etcd was not recovered: %s", m.Survivor, strings.TrimSpace(exit.Stderr))
 	}

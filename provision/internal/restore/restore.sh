@@ -1,4 +1,4 @@
-: drover-etcd-restore; set -u; umask 077
+set -u; umask 077
 export LC_ALL=C
 verb=$1 data=$2 before=$3 bin=$4 name=$5 peer=$6 token=$7 revision=$8 digest=$9
 shift 9 # the rest are etcd's unit and the units that use it

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"fmt"
 	"time"
 
@@ -14,15 +15,13 @@ import (
 const BeforeUpgradeDir = Dir + "/before-upgrade"
 
 // keepScript links a snapshot into a directory, and deletes the others there.
-const keepScript = `: drover-etcd-snapshot-keep; set -eu; umask 077
-mkdir -p -- "$2"
-ln -f -- "$1" "$2/"
-sync -f -- "$2"
-for old in "$2"/etcd-*.db; do [ "${old##*/}" = "${1##*/}" ] || rm -f -- "$old"; done`
+//
+//go:embed keep.sh
+var keepScript host.Code
 
 // KeepBeforeUpgrade makes a snapshot on a master the one in BeforeUpgradeDir.
 func KeepBeforeUpgrade(ctx context.Context, master Runner, t Taken) error {
-	_, err := master.Run(ctx, host.Cmd{Argv: []string{"sh", "-c", keepScript, "drover-etcd-snapshot-keep", t.Path, BeforeUpgradeDir}})
+	_, err := master.Run(ctx, host.Shell("drover-etcd-snapshot-keep", keepScript, t.Path, BeforeUpgradeDir))
 	if err != nil {
 		return fmt.Errorf("%s: the snapshot was not kept in %s: %w", master.Name(), BeforeUpgradeDir, err)
 	}

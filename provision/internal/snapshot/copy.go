@@ -3,6 +3,7 @@ package snapshot
 import (
 	"context"
 	"crypto/sha256"
+	_ "embed"
 	"encoding/hex"
 	"fmt"
 	"hash"
@@ -91,12 +92,12 @@ func (c *chunks) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
+//go:embed read.sh
+var readScript host.Code
+
 // readChunk reads up to chunkSize bytes of a file on the master, starting at the byte offset "at".
 func readChunk(ctx context.Context, master host.Reader, path string, at int64) ([]byte, error) {
-	res, err := master.Probe(ctx, host.Cmd{Argv: []string{
-		"sh", "-c", `: drover-etcd-snapshot-read
-tail -c "+$2" -- "$1" | head -c "$3"`, "drover-etcd-snapshot-read", path, strconv.FormatInt(at+1, 10), strconv.Itoa(chunkSize),
-	}})
+	res, err := master.Probe(ctx, host.Shell("drover-etcd-snapshot-read", readScript, path, strconv.FormatInt(at+1, 10), strconv.Itoa(chunkSize)))
 	if err == nil && res.Exit != 0 {
 		err = fmt.Errorf("%s: reading %s: %w", master.Name(), path, res.Err())
 	}

@@ -1,8 +1,7 @@
-: drover-etcd-snapshot-deliver; set -u; umask 077
+set -u; umask 077
 export LC_ALL=C
 from=$1 top=$2 dir=$2/$3 keep=$4 days=$5 db=$6 spare=$7 writer=$8
 name=${from##*/}
-#functions
 
 # It is not created: it may be on a disk that is not mounted.
 [ -d "$top" ] || die "$top is no directory: create it on every master"
@@ -28,5 +27,5 @@ case $name in
 *) cmp -s -- "$from" "$tmp" || die "the copy differs from the backup" ;;
 esac
 mv -T -- "$tmp" "$dir/$name" || exit 74
-#prune
+prune
 exit 0

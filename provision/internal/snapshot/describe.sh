@@ -1,7 +1,6 @@
-: drover-etcd-snapshot-describe; set -u
+set -u
 export LC_ALL=C
 file=$1 bin=$2
-#functions
 
 # etcdutl does not look at the digest.
 intact "$file" || die "it is not what its digest says"

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"path"
 	"time"
@@ -13,12 +14,9 @@ import (
 const DroppedDir = Dir + "/dropped"
 
 // databaseScript copies etcd's database file.
-const databaseScript = `: drover-etcd-database-keep; set -u; umask 077
-dir=${2%/*} spare=0
-#functions
-mkdir -p -- "$dir" && size=$(stat -c %s -- "$1") || exit 74
-room_beside_etcd "$size" "a copy of etcd's database takes"
-cp -- "$1" "$dir/.copy" && sync -- "$dir/.copy" && mv -T -- "$dir/.copy" "$2"`
+//
+//go:embed database.sh
+var databaseScript host.Code
 
 // KeepDropped saves a master's data in DroppedDir, and returns the file. If its etcd serves, that is a verified snapshot.
 // Otherwise it is a copy of the database, which has no digest at its end.
@@ -37,7 +35,7 @@ func keepDropped(ctx context.Context, master Runner, now time.Time, serves bool,
 		return t.Path, err
 	}
 	to := path.Join(a.dir, now.UTC().Format(nameLayout))
-	_, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: []string{"sh", "-c", expanded(databaseScript), "drover-etcd-database-keep", a.db, to}})
+	_, err := master.Run(ctx, host.Shell("drover-etcd-database-keep", functionsScript+databaseScript, a.db, to).Within(limit))
 	if err != nil {
 		return "", fmt.Errorf("%s: etcd's database was not saved: %w", master.Name(), err)
 	}

@@ -22,10 +22,10 @@ const backupSubdir = "backup"
 const BackupSuffix = ".tar.age"
 
 //go:embed pack.sh
-var packScript string
+var packScript host.Code
 
 //go:embed describe.sh
-var describeScript string
+var describeScript host.Code
 
 // backupOf returns the path of the backup that has the snapshot in a file.
 func backupOf(file string) string {
@@ -34,9 +34,8 @@ func backupOf(file string) string {
 
 // makeBackup has Schedule.Pack write the backup of a snapshot, and then deletes the backup before it.
 func (t *Timer) makeBackup(ctx context.Context, file string) error {
-	_, err := t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: append([]string{
-		"sh", "-c", expanded(packScript), "drover-etcd-snapshot-pack", file, backupOf(file), strconv.Itoa(t.spare), t.layout.keep(),
-	}, t.schedule.Pack...)})
+	args := append([]string{file, backupOf(file), strconv.Itoa(t.spare), t.layout.keep()}, t.schedule.Pack...)
+	_, err := t.master.Run(ctx, host.Shell("drover-etcd-snapshot-pack", functionsScript+packScript, args...).Within(deliveryLimit))
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		err = errors.New(exit.Stderr)
 	}
@@ -56,7 +55,7 @@ func describe(ctx context.Context, master Runner, file string, a layout) (Taken,
 	if err != nil {
 		return Taken{}, at, fmt.Errorf("%s has not the name of a snapshot: %w", file, err)
 	}
-	res, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: []string{"sh", "-c", expanded(describeScript), "drover-etcd-snapshot-describe", file, a.bin}})
+	res, err := master.Run(ctx, host.Shell("drover-etcd-snapshot-describe", functionsScript+describeScript, file, a.bin).Within(limit))
 	if err != nil {
 		return Taken{}, at, fmt.Errorf("verifying %s: %w", file, err)
 	}

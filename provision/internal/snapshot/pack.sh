@@ -1,9 +1,8 @@
-: drover-etcd-snapshot-pack; set -u; umask 077
+set -u; umask 077
 export LC_ALL=C
 from=$1 to=$2 spare=$3 keep=$4
 shift 4
 dir=${to%/*}
-#functions
 
 [ -d "$dir" ] || mkdir -- "$dir" || exit 74
 rm -f -- "$dir"/.etcd-* # of a program that was killed

@@ -54,22 +54,17 @@ func (t Taken) String() string {
 }
 
 //go:embed snapshot.sh
-var takeScript string
+var takeScript host.Code
 
-// pruneScript deletes the snapshots in $dir that are not kept, after $name has arrived there.
+// pruneScript defines prune, which deletes the snapshots in $dir that are not kept, after $name has arrived there.
 //
 //go:embed prune.sh
-var pruneScript string
+var pruneScript host.Code
 
 // functionsScript defines the shell functions that the scripts share.
 //
 //go:embed functions.sh
-var functionsScript string
-
-// expanded returns a script with functionsScript and pruneScript in the place of its lines "#functions" and "#prune".
-func expanded(script string) string {
-	return strings.NewReplacer("#functions\n", functionsScript, "#prune\n", pruneScript).Replace(script)
-}
+var functionsScript host.Code
 
 // nameLayout is the name of a snapshot's file, as a layout of its time in UTC.
 const nameLayout = "etcd-20060102T150405.000Z.db"
@@ -134,9 +129,8 @@ func TakeOnAny(ctx context.Context, masters []host.Writer, now func() time.Time,
 // take runs snapshot.sh, with its optional arguments in more.
 func take(ctx context.Context, master Runner, now time.Time, a layout, more ...string) (Taken, error) {
 	name := now.UTC().Format(nameLayout)
-	res, err := master.Run(ctx, host.Cmd{Limit: limit, Argv: append([]string{
-		"sh", "-c", expanded(takeScript), "drover-etcd-snapshot", a.dir, name, a.keep(), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint,
-	}, more...)})
+	args := append([]string{a.dir, name, a.keep(), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint}, more...)
+	res, err := master.Run(ctx, host.Shell("drover-etcd-snapshot", functionsScript+pruneScript+takeScript, args...).Within(limit))
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		return Taken{}, fmt.Errorf("%s: no snapshot of etcd was taken: %s", master.Name(), strings.TrimSpace(exit.Stderr))
 	}

@@ -1,10 +1,9 @@
-: drover-etcd-snapshot; set -u; umask 077
+set -u; umask 077
 export LC_ALL=C
 dir=$1 name=$2 keep=$3 days=$4 bin=$5 pki=$6 db=$7 endpoint=$8
 # The timer does not hold the cluster's lock, so its unfinished files have names of their own. It also leaves a
 # percentage of the disk free.
 draft=${9:-.} spare=${10:-0}
-#functions
 ctl() {
 	env -i PATH="$PATH" "$bin/etcdctl" --endpoints="$endpoint" --cacert="$pki/ca.crt" --cert="$pki/healthcheck-client.crt" --key="$pki/healthcheck-client.key" "$@"
 }
@@ -41,7 +40,7 @@ have=$(printf '%s\n' "$status" | revision)
 sum=$(sha256sum -- "$tmp") || exit 74
 sync -- "$tmp" || exit 74
 mv -T -- "$tmp" "$dir/$name" || exit 74
-#prune
+prune
 
 echo "@@drover-snapshot@@ status $status"
 echo "@@drover-snapshot@@ file $size ${sum%% *}"

@@ -17,7 +17,7 @@ import (
 )
 
 //go:embed deliver.sh
-var deliverScript string
+var deliverScript host.Code
 
 const (
 	// firstAfter is how long a Timer waits on a master without any snapshot. A new cluster has nothing to save yet.
@@ -159,10 +159,8 @@ func (t *Timer) newest(now time.Time) (name string, at time.Time, err error) {
 }
 
 func (t *Timer) copyToDirectory(ctx context.Context, file string) error {
-	_, err := t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: []string{
-		"sh", "-c", expanded(deliverScript), "drover-etcd-snapshot-deliver", file, t.schedule.Directory, t.schedule.Cluster,
-		t.layout.keep(), strconv.Itoa(KeepDays), t.layout.db, strconv.Itoa(t.spare), t.master.Name(),
-	}})
+	_, err := t.master.Run(ctx, host.Shell("drover-etcd-snapshot-deliver", functionsScript+pruneScript+deliverScript, file, t.schedule.Directory, t.schedule.Cluster,
+		t.layout.keep(), strconv.Itoa(KeepDays), t.layout.db, strconv.Itoa(t.spare), t.master.Name()).Within(deliveryLimit))
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		err = errors.New(exit.Stderr)
 	}

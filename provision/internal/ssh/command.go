@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"crypto/rand"
+	_ "embed"
 	"encoding/hex"
 	"fmt"
 	"strings"
@@ -12,7 +13,8 @@ import (
 // Wrapper scripts for remote commands. Once running as root, a start script prints a marker on stdout and stderr, which separates
 // the command's output from that of the login shell and sudo. It also exports the marker, so that the command and its children
 // can be found later. The first word of each script identifies it in process lists and to simulated hosts. The scripts need only
-// a POSIX shell. Start scripts pass through the login shell as they are: see loginWord for what they must not contain.
+// a POSIX shell. Start scripts pass through the login shell as they are, so they are single lines, and no files: see loginWord
+// for what they must not contain.
 const (
 	// startScript runs the command at once.
 	startScript = `: drover-start; ` + prepare + `exec "$@"`
@@ -23,15 +25,13 @@ const (
 	prepare = `LC_ALL=C PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin DROVER=$0; export LC_ALL PATH DROVER; ` +
 		`for word do case $word in *"\0"* | *"\n"*) word=$(printf %b. "$word") || exit; word=${word%.};; esac; shift; set -- "$@" "$word"; done; ` +
 		`echo "$0"; echo "$0" >&2; `
-	// stopScript kills all processes with the marker in their environment. Closing the session would only end processes that use its
-	// pipes, and sshd does not forward signals to root's processes.
-	stopScript = `: drover-stop
-all() { grep -alsF "DROVER=$1" /proc/[0-9]*/environ | while IFS=/ read -r _ _ pid _; do echo "$pid"; done; }
-kill -TERM $(all "$1") 2>/dev/null
-for i in 1 2 3 4 5 6 7 8 9 10; do [ "$(all "$1")" ] || exit 0; sleep 0.1; done
-kill -KILL $(all "$1") 2>/dev/null
-exit 0`
 )
+
+// stopScript kills all processes with the marker in their environment. Closing the session would only end processes that use its
+// pipes, and sshd does not forward signals to root's processes.
+//
+//go:embed stop.sh
+var stopScript host.Code
 
 // invocation is a command wrapped for sending over SSH.
 type invocation struct {

@@ -136,7 +136,7 @@ func (c *Conn) stopRemote(ctx context.Context, p *process, t task) error {
 	if t.noStop || c.link.err() != nil {
 		return cause
 	}
-	last := task{Cmd: host.Cmd{Argv: []string{"sh", "-c", stopScript, "drover-stop", p.marker}, Limit: stopLimit}, text: "stop " + t.text, noStop: true}
+	last := task{Cmd: host.Shell("drover-stop", stopScript, p.marker).Within(stopLimit), text: "stop " + t.text, noStop: true}
 	if _, err := c.run(context.WithoutCancel(ctx), last); err != nil {
 		return fmt.Errorf("%w; it may still run there: %v", cause, err)
 	}

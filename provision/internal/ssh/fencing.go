@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"strconv"
 	"strings"
@@ -38,28 +39,9 @@ func (c *Conn) Writer(f Fence) *Writer { return &Writer{c, f} }
 // its environment before it checks the directory, so it either sees the higher epoch or is found and killed. No command of the
 // new epoch starts until the old ones have exited, even if the one that recorded the epoch was killed. Processes are scanned
 // twice, because the environment of a process is empty during exec. The epoch is recorded atomically and never decreases.
-const fencingScript = `: drover-guard; d=$1 e=$2; shift 2
-later() { for f in "$d"/*; do n=${f##*/}; case $n in *[!0-9]*) ;; *) if [ "$n" -gt "$e" ]; then echo "` + fencedPrefix + `$n" >&2; exit 75; fi ;; esac; done; }
-if [ ! -e "$d/$e.alone" ]; then
-	[ -d "$d" ] || (umask 022; mkdir -p -- "$d") || exit 74
-	[ -e "$d/$e" ] || (umask 077; : >"$d/$e") || exit 74
-	later
-	for f in "$d"/*; do n=${f##*/} n=${n%.alone}; case $n in *[!0-9]*) ;; *) if [ "$n" -lt "$e" ]; then rm -f -- "$f"; fi ;; esac; done
-	old() { grep -aHosE "DROVER_EPOCH=$d/[0-9]+\." /proc/[0-9]*/environ | while IFS=: read -r f v; do v=${v##*/} f=${f#/proc/}; if [ "${v%.}" -lt "$e" ] 2>/dev/null; then echo "${f%%/*}"; fi; done; }
-	i=0 p=$(old; old)
-	while [ "$p" ]; do
-		case $i in
-		0) kill -TERM $p 2>/dev/null ;;
-		[1-9]) sleep 0.1 ;;
-		50) echo "what an earlier run of drover does here does not end, not even by SIGKILL: processes" $p >&2; exit 74 ;;
-		*) kill -KILL $p 2>/dev/null; sleep 0.1 ;;
-		esac
-		i=$((i + 1)) p=$(old; old)
-	done
-	(umask 077; : >"$d/$e.alone") || exit 74
-fi
-later
-exec "$@"`
+//
+//go:embed fencing.sh
+var fencingScript host.Code
 
 // fencedPrefix starts the message with which the fencing script rejects a command.
 const fencedPrefix = "drover-outrun: "
@@ -100,7 +82,7 @@ func (w *Writer) change(ctx context.Context, t task) (host.Result, error) {
 // argv returns the prefix that runs a command under fencingScript, with the epoch in its environment.
 func (f *Fence) argv() []string {
 	epoch := strconv.FormatUint(f.Epoch, 10)
-	return []string{"env", "DROVER_EPOCH=" + f.Dir + "/" + epoch + ".", "sh", "-c", fencingScript, "drover-guard", f.Dir, epoch}
+	return append([]string{"env", "DROVER_EPOCH=" + f.Dir + "/" + epoch + "."}, host.Shell("drover-guard", fencingScript, f.Dir, epoch).Argv...)
 }
 
 // FenceEarlierRuns makes the host reject earlier holders of the fleet lock and kills their running commands.

@@ -111,7 +111,7 @@ func writeLine(t *testing.T, path, mode, size string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return asRoot().invoke([]string{"sh", "-c", writeFiles, "drover-write-files", "1", path, mode, u.Uid + ":" + u.Gid, size}).line
+	return asRoot().invoke([]string{"sh", "-c", string(writeFiles), "drover-write-files", "1", path, mode, u.Uid + ":" + u.Gid, size}).line
 }
 
 func onlyFile(t *testing.T, dir, want string) {
@@ -228,7 +228,7 @@ func writeFilesLine(t *testing.T, files ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	argv := []string{"sh", "-c", writeFiles, "drover-write-files", fmt.Sprint(len(files) / 2)}
+	argv := []string{"sh", "-c", string(writeFiles), "drover-write-files", fmt.Sprint(len(files) / 2)}
 	for ; len(files) > 0; files = files[2:] {
 		argv = append(argv, files[0], "0640", u.Uid+":"+u.Gid, files[1])
 	}
@@ -264,7 +264,7 @@ func TestWriteFilesScriptAndALook(t *testing.T) {
 	tiertest.Root(t) // files are given to root
 	file := filepath.Join(t.TempDir(), "f")
 	for size, want := range map[string]string{"3": "new 'one'\n", "4": ""} {
-		argv := []string{"sh", "-c", writeFiles + "\n" + host.Then("false; cat "+file+"; echo \" 'one'\""), "drover-write-files", "1", file, "0600", "root:root", size}
+		argv := []string{"sh", "-c", string(writeFiles + host.Then(host.Code("false; cat "+file+"; echo \" 'one'\""))), "drover-write-files", "1", file, "0600", "root:root", size}
 		v := asRoot().invoke(argv)
 		out, stderr, exit := shell(t, v.line, "new")
 		if strings.TrimPrefix(out, v.marker+"\n") != want || (exit == 0) != (want != "") {

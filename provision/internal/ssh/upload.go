@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"time"
@@ -15,37 +16,16 @@ const stagedPrefix = "drover-staged: "
 // stageScript creates a staging directory next to the destination, private to the login user, and removes it when stdin is closed or
 // the connection breaks. It first removes staging directories left by a power loss. The parent belongs to root, so only root can
 // replace the directory.
-const stageScript = `: drover-stage; set -eu; umask 077
-dst=$1 user=$2
-dir=${dst%/*}; dir=${dir:-/}
-old=$dir/.drover-stage.${dst##*/}
-[ -d "$dir" ] || (umask 022; mkdir -p -- "$dir")
-rm -rf -- "$old".*
-stage=$(mktemp -d -- "$old.XXXXXXXXXX")
-trap 'rm -rf -- "$stage"' EXIT
-trap 'exit 74' HUP INT TERM PIPE
-chown -- "$user" "$stage"
-echo "` + stagedPrefix + `$stage"
-cat > /dev/null`
+//
+//go:embed stage.sh
+var stageScript host.Code
 
 // placeScript moves an uploaded file to its destination. Root first takes ownership of the staging directory, so that its entries
 // cannot change. The login user may still have the file open, so root copies it and verifies the copy. mktemp creates the copy,
 // so root never writes to a file that the user prepared.
-const placeScript = `: drover-place; set -eu; umask 077
-stage=$1 dst=$2 mode=$3 owner=$4 size=$5 sum=$6
-chown -- "$(id -u)" "$stage"
-sent=$stage/sent
-if [ ! -f "$sent" ] || [ -L "$sent" ]; then echo "$dst: $sent is not the file that was sent" >&2; exit 65; fi
-copy=$(mktemp -- "$stage/copy.XXXXXXXXXX")
-head -c "$((size + 1))" < "$sent" > "$copy"
-have=$(wc -c < "$copy")
-[ "$have" -eq "$size" ] || { echo "$dst: $have of $size bytes arrived" >&2; exit 65; }
-have=$(sha256sum < "$copy"); have=${have%% *}
-[ "$have" = "$sum" ] || { echo "$dst: sha256 is $have, not $sum" >&2; exit 65; }
-chmod -- "$mode" "$copy"
-chown -- "$owner" "$copy"
-sync -- "$copy"
-mv -fT -- "$copy" "$dst"`
+//
+//go:embed place.sh
+var placeScript host.Code
 
 const (
 	// stageLimit bounds the life of a staging directory. It is a last resort: a stalled upload ends much earlier.
@@ -70,8 +50,8 @@ func (w *Writer) Upload(ctx context.Context, path string, content host.Content, 
 		if err := w.send(ctx, "uploading "+path+" by way of "+dir, dir+"/sent", content); err != nil {
 			return err
 		}
-		argv := append([]string{"sh", "-c", placeScript, "drover-place", dir, path}, attributes(meta, content.Size)...)
-		cmd := host.Cmd{Argv: append(argv, content.SHA256), Limit: placeLimit}
+		args := append([]string{dir, path}, attributes(meta, content.Size)...)
+		cmd := host.Shell("drover-place", placeScript, append(args, content.SHA256)...).Within(placeLimit)
 		_, err := w.change(ctx, task{Cmd: cmd, text: "put " + host.Quote(path) + " into place"})
 		return err
 	})
@@ -83,7 +63,7 @@ func (w *Writer) withStagingDir(ctx context.Context, path string, use func(dir s
 	// closes the script's stdin, so that it removes the directory. ended receives the script's result.
 	made, over, ended := make(chan string, 1), make(chan struct{}), make(chan error, 1)
 	keeper := task{
-		Cmd:  host.Cmd{Argv: []string{"sh", "-c", stageScript, "drover-stage", path, w.hop.User}, Limit: stageLimit},
+		Cmd:  host.Shell("drover-stage", stageScript, path, w.hop.User).Within(stageLimit),
 		text: "stage " + host.Quote(path), hold: over, linePrefix: stagedPrefix, onLine: func(dir string) { made <- dir },
 	}
 	kept, cancel := context.WithCancelCause(ctx)

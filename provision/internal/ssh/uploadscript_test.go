@@ -31,7 +31,7 @@ func TestStageScript(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	script := strings.Replace(stageScript, "cat > /dev/null", `stat -c '%a %U' "$stage"`, 1)
+	script := strings.Replace(string(stageScript), "cat > /dev/null", `stat -c '%a %U' "$stage"`, 1)
 	stdout, stderr, exit := shell(t, asRoot().invoke([]string{"sh", "-c", script, "drover-stage", file, me(t).Username}).line, "")
 	if exit != 0 || !strings.Contains(stdout, file[:len(dir)]+"/.drover-stage.k*t.") || !strings.HasSuffix(stdout, "\n700 "+me(t).Username+"\n") {
 		t.Errorf("%q %q %d", stdout, stderr, exit)
@@ -65,7 +65,7 @@ func TestPlaceScript(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			line := asRoot().invoke([]string{"sh", "-c", placeScript, "drover-place", stage, dst, "0755", me(t).Uid + ":" + me(t).Gid, "4", sum("good")}).line
+			line := asRoot().invoke([]string{"sh", "-c", string(placeScript), "drover-place", stage, dst, "0755", me(t).Uid + ":" + me(t).Gid, "4", sum("good")}).line
 			_, stderr, exit := shell(t, line, "")
 			if exit != c.exit || exit != 0 && !strings.Contains(stderr, dst) {
 				t.Errorf("%d %q", exit, stderr)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	_ "embed"
 	"fmt"
 	"io"
 	"strconv"
@@ -15,47 +16,9 @@ import (
 // writeFiles replaces several files. Its arguments are the number of files, then the path, mode, owner and size of each. stdin
 // holds the concatenated contents. If they are too short, the connection broke, and no file is replaced. A new host gets about
 // fifty files at once, so the script starts only two processes per file and batches the rest.
-const writeFiles = `: drover-write-files; set -eufC; umask 077
-count=$1; shift
-tmps= sizes= secret= open= roots= n=0 IFS='
-'
-trap 'rm -f -- $tmps' EXIT
-trap 'exit 74' HUP INT TERM PIPE
-suffix=$(mktemp -u XXXXXXXXXX)
-while [ "$n" -lt "$count" ]; do
-	n=$((n+1))
-	dst=$1 mode=$2 owner=$3 size=$4
-	shift 4
-	dir=${dst%/*}; dir=${dir:-/}
-	[ -d "$dir" ] || (umask 022; mkdir -p -- "$dir")
-	tmp=$dir/.drover.${dst##*/}
-	set +f # remove temporary files left by a power loss; an earlier writer then fails to rename its own
-	for old in "$tmp".??????????; do [ ! -e "$old" ] || rm -f -- "$old"; done
-	set -f
-	tmp=$tmp.$suffix
-	tmps=$tmps$tmp$IFS sizes=$sizes$size$IFS
-	head -c "$size" > "$tmp" # only where nothing is: -C
-	case $mode in
-	0600) secret=$secret$tmp$IFS ;;
-	0644) open=$open$tmp$IFS ;;
-	*) chmod -- "$mode" "$tmp" ;;
-	esac
-	if [ "$owner" = root:root ]; then roots=$roots$tmp$IFS; else chown -- "$owner" "$tmp"; fi
-	set -- "$@" "$tmp" "$dst"
-done
-have=$(stat -c %s -- $tmps)
-[ "$have$IFS" = "$sizes" ] || { echo "$dst and what came with it: of" $sizes "bytes arrived" $have >&2; exit 74; }
-have=$(wc -c)
-[ "$have" -eq 0 ] || { echo "$dst: $have bytes too many arrived" >&2; exit 74; }
-[ -z "$roots" ] || chown root:root -- $roots
-[ -z "$secret" ] || chmod 0600 -- $secret
-[ -z "$open" ] || chmod 0644 -- $open
-sync -- $tmps
-while [ "$#" -gt 0 ]; do
-	mv -fT -- "$1" "$2"
-	shift 2
-done
-trap - EXIT`
+//
+//go:embed write.sh
+var writeFiles host.Code
 
 // WriteFiles replaces several files with one command.
 func (w *Writer) WriteFiles(ctx context.Context, files []host.File) error {
@@ -68,12 +31,12 @@ func (w *Writer) WriteFiles(ctx context.Context, files []host.File) error {
 
 // WriteFilesThen replaces several files and then runs probe, a read-only script that reports the host's state.
 // Doing both in one command saves a round trip. It returns the command's stdout.
-func (w *Writer) WriteFilesThen(ctx context.Context, files []host.File, probe string) ([]byte, error) {
-	return w.writeFiles(ctx, files, writeFiles+"\n"+host.Then(probe))
+func (w *Writer) WriteFilesThen(ctx context.Context, files []host.File, probe host.Code) ([]byte, error) {
+	return w.writeFiles(ctx, files, writeFiles+host.Then(probe))
 }
 
-func (w *Writer) writeFiles(ctx context.Context, files []host.File, script string) ([]byte, error) {
-	argv := []string{"sh", "-c", script, "drover-write-files", strconv.Itoa(len(files))}
+func (w *Writer) writeFiles(ctx context.Context, files []host.File, script host.Code) ([]byte, error) {
+	argv := host.Shell("drover-write-files", script, strconv.Itoa(len(files))).Argv
 	contents, paths := make([]io.Reader, 0, len(files)), make([]string, 0, len(files))
 	for _, f := range files {
 		if err := w.checkPath(f.Path); err != nil {

@@ -69,7 +69,7 @@ func ask(ctx context.Context, master Runner, files map[string]string, questions 
 		b.WriteString("\n")
 	}
 	b.WriteString("echo '" + marker + "end'\n")
-	res, err := master.Run(ctx, host.Script{Text: b.String(), Limit: 10 * time.Minute}.Cmd())
+	res, err := master.Run(ctx, host.Script{Text: host.Code(b.String()), Limit: 10 * time.Minute}.Cmd())
 	if err != nil {
 		return err
 	}

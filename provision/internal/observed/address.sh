@@ -1,0 +1,2 @@
+PATH=$PATH:/usr/sbin:/sbin
+exec ip -o address show to "$1"
