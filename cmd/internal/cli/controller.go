@@ -11,6 +11,7 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/controller"
+	"github.com/droverctl/drover/provision/controller/snapshots"
 )
 
 func controllerCommand(a *app) *cobra.Command {
@@ -45,6 +46,19 @@ renews its own certificates. It reads no inventory.`,
 	c.Flags().StringArrayVar(&o.Snapshots.Command, "snapshot-command", nil, "a `word` of the command that gets each snapshot; once for each word")
 	c.Flags().StringArrayVar(&o.Snapshots.Recipients, "backup-recipient", nil, "a public `key` that backups are encrypted for; they are delivered instead of snapshots")
 	return c
+}
+
+// snapshotJobCommand is what the controller's timer runs on a master, outside the controller's sandbox and memory limit.
+func snapshotJobCommand(a *app) *cobra.Command {
+	return &cobra.Command{
+		Use:    snapshots.JobCommand + " JOB",
+		Short:  "Take, pack or copy a snapshot of this master's etcd for the controller",
+		Args:   args(cobra.ExactArgs(1)),
+		Hidden: true,
+		RunE: func(c *cobra.Command, given []string) error {
+			return snapshots.Work(c.Context(), given[0], a.streams.Out)
+		},
+	}
 }
 
 // controllerBinary returns the binary that masters get as their controller. It opens no file.

@@ -5,6 +5,7 @@ package snapshots
 import (
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/droverctl/drover/manifests"
@@ -34,6 +35,7 @@ func New(env loop.Env, s Schedule) loop.Loop {
 			// With the UID, a cluster never prunes the copies of an earlier one that had its name.
 			schedule := snapshot.Schedule{Every: s.Every, Directory: s.Directory, Cluster: fmt.Sprintf("%s-%.8s", m.Cluster, m.UID), Command: s.Command}
 			schedule.Pack, schedule.Compare = packCommand(s.Recipients), snapshot.CompareHere
+			schedule.Worker = []string{manifests.ControllerProgram, JobCommand}
 			master := local.Service{Host: local.Host(m.Host), Unit: "drover-snapshot.service", Parent: manifests.ControllerUnit, Dir: "/run/" + manifests.ControllerName}
 			timer = snapshot.NewTimer(schedule, master, started)
 		}
@@ -47,6 +49,14 @@ func New(env loop.Env, s Schedule) loop.Loop {
 		}
 		return err
 	})
+}
+
+// JobCommand is the command of drover that calls Work. The loop runs it outside the controller's sandbox.
+const JobCommand = "snapshot-job"
+
+// Work takes, packs or copies a snapshot as the loop has asked with request, and writes the outcome to out.
+func Work(ctx context.Context, request string, out io.Writer) error {
+	return snapshot.Work(ctx, request, out)
 }
 
 // packCommand returns the command that makes a backup for the recipients, or nil if there are none.

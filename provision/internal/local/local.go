@@ -1,5 +1,5 @@
-// Package local runs commands on the machine of this process. With it, the controller on a master uses the same scripts
-// as a drover run does over SSH.
+// Package local runs commands on the machine of this process. With it, the controller on a master runs scripts and
+// programs as a drover run does over SSH.
 package local
 
 import (

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"time"
 
 	"github.com/droverctl/drover/provision/internal/etcd"
 )
@@ -11,16 +12,21 @@ import (
 // CompareHere compares etcd's members from the master that this process runs on, with that master's certificate.
 func CompareHere(ctx context.Context) etcd.Agreement { return defaultLayout().compare(ctx) }
 
-func (a layout) compare(ctx context.Context) etcd.Agreement {
-	config := etcd.Config{Endpoints: []string{a.endpoint}}
+// connect returns a client of this master's etcd. timeout limits a request; 0 is the client's default.
+func connect(endpoint, pki string, timeout time.Duration) (*etcd.Client, error) {
+	config := etcd.Config{Endpoints: []string{endpoint}, Timeout: timeout}
 	var errs [3]error
-	config.CA, errs[0] = os.ReadFile(a.pki + "/ca.crt")
-	config.Cert, errs[1] = os.ReadFile(a.pki + "/healthcheck-client.crt")
-	config.Key, errs[2] = os.ReadFile(a.pki + "/healthcheck-client.key")
+	config.CA, errs[0] = os.ReadFile(pki + "/ca.crt")
+	config.Cert, errs[1] = os.ReadFile(pki + "/healthcheck-client.crt")
+	config.Key, errs[2] = os.ReadFile(pki + "/healthcheck-client.key")
 	if err := cmp.Or(errs[:]...); err != nil {
-		return etcd.Agreement{Err: err}
+		return nil, err
 	}
-	client, err := etcd.Connect(config)
+	return etcd.Connect(config)
+}
+
+func (a layout) compare(ctx context.Context) etcd.Agreement {
+	client, err := connect(a.endpoint, a.pki, 0)
 	if err != nil {
 		return etcd.Agreement{Err: err}
 	}

@@ -5,14 +5,10 @@ intact() {
 	have=$(head -c -32 -- "$1" | sha256sum)
 	[ "${have%% *}" = "$want" ]
 }
-# room KIB WHAT: ends the script unless $dir has that much room.
-room() {
-	avail=$(df --output=avail -k -- "$dir" | tail -n 1) || exit 74
-	[ "$avail" -ge "$1" ] || die "there are $((avail)) KiB left for $dir, and $2 $1 KiB: make room"
-}
-# room_beside_etcd BYTES WHAT: the same for a file on a disk that must not get full, which would stop etcd. As much again
-# stays free, and 64 MiB, and $spare percent of the disk.
+# room_beside_etcd BYTES WHAT: ends the script unless $dir has room for a file, on a disk that must not get full, which
+# would stop etcd. As much again stays free, and 64 MiB.
 room_beside_etcd() {
-	total=$(df --output=size -k -- "$dir" | tail -n 1) || exit 74
-	room $(($1 / 1024 * 2 + 65536 + total / 100 * spare)) "$2"
+	need=$(($1 / 1024 * 2 + 65536))
+	avail=$(df --output=avail -k -- "$dir" | tail -n 1) || exit 74
+	[ "$avail" -ge "$need" ] || die "there are $((avail)) KiB left for $dir, and $2 $need KiB: make room"
 }

@@ -3,10 +3,8 @@ package snapshot
 import (
 	"context"
 	_ "embed"
-	"errors"
 	"fmt"
 	"path"
-	"strconv"
 	"strings"
 	"time"
 
@@ -21,9 +19,6 @@ const backupSubdir = "backup"
 // BackupSuffix ends the name of a backup's file.
 const BackupSuffix = ".tar.age"
 
-//go:embed pack.sh
-var packScript host.Code
-
 //go:embed describe.sh
 var describeScript host.Code
 
@@ -34,12 +29,7 @@ func backupOf(file string) string {
 
 // makeBackup has Schedule.Pack write the backup of a snapshot, and then deletes the backup before it.
 func (t *Timer) makeBackup(ctx context.Context, file string) error {
-	args := append([]string{file, backupOf(file), strconv.Itoa(t.spare), t.layout.keep()}, t.schedule.Pack...)
-	_, err := t.master.Run(ctx, host.Shell("drover-etcd-snapshot-pack", functionsScript+packScript, args...).Within(deliveryLimit))
-	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
-		err = errors.New(exit.Stderr)
-	}
-	if err != nil {
+	if _, err := t.do(ctx, job{Verb: "pack", File: file, Pack: t.schedule.Pack}, deliveryLimit); err != nil {
 		return fmt.Errorf("no backup was made of %s: %w", file, err)
 	}
 	return nil

@@ -17,11 +17,11 @@ func TestOnlyBackupsLeaveTheMaster(t *testing.T) {
 	top, works := t.TempDir(), filepath.Join(t.TempDir(), "works")
 	copies, kept := layout{dir: filepath.Join(top, "prod1")}, layout{dir: filepath.Join(a.dir, backupSubdir)}
 	handed := layout{dir: t.TempDir()}
-	timer := NewTimer(Schedule{
+	timer := newTimer(Schedule{
 		Every: time.Hour, Directory: top, Cluster: "prod1",
-		Pack:    []string{"sh", "-c", `cat "$0" && echo encrypted >"$2"`, works},
+		Pack:    []string{"sh", "-c", `umask 077; cat "$0" && echo encrypted >"$2"`, works},
 		Command: []string{"sh", "-c", `cp "$1" "$0"`, handed.dir},
-	}, local.Host("m1"), noon)
+	}, noon)
 	timer.layout, timer.spare = a, 0
 
 	taken, err := timer.Tick(t.Context(), noon.Add(time.Hour))

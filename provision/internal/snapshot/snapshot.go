@@ -85,7 +85,7 @@ type layout struct {
 	keepAll                     bool // nothing is pruned
 }
 
-// keep returns $keep of the scripts.
+// keep returns $keep of prune.sh.
 func (a layout) keep() string {
 	if a.keepAll {
 		return "all"
@@ -126,10 +126,10 @@ func TakeOnAny(ctx context.Context, masters []host.Writer, now func() time.Time,
 	return Taken{}, errors.Join(errs...)
 }
 
-// take runs snapshot.sh, with its optional arguments in more.
-func take(ctx context.Context, master Runner, now time.Time, a layout, more ...string) (Taken, error) {
+// take runs snapshot.sh.
+func take(ctx context.Context, master Runner, now time.Time, a layout) (Taken, error) {
 	name := now.UTC().Format(nameLayout)
-	args := append([]string{a.dir, name, a.keep(), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint}, more...)
+	args := []string{a.dir, name, a.keep(), strconv.Itoa(KeepDays), a.bin, a.pki, a.db, a.endpoint}
 	res, err := master.Run(ctx, host.Shell("drover-etcd-snapshot", functionsScript+pruneScript+takeScript, args...).Within(limit))
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		return Taken{}, fmt.Errorf("%s: no snapshot of etcd was taken: %s", master.Name(), strings.TrimSpace(exit.Stderr))

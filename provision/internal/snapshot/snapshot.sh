@@ -1,9 +1,6 @@
 set -u; umask 077
 export LC_ALL=C
 dir=$1 name=$2 keep=$3 days=$4 bin=$5 pki=$6 db=$7 endpoint=$8
-# The timer does not hold the cluster's lock, so its unfinished files have names of their own. It also leaves a
-# percentage of the disk free.
-draft=${9:-.} spare=${10:-0}
 ctl() {
 	env -i PATH="$PATH" "$bin/etcdctl" --endpoints="$endpoint" --cacert="$pki/ca.crt" --cert="$pki/healthcheck-client.crt" --key="$pki/healthcheck-client.key" "$@"
 }
@@ -11,9 +8,9 @@ ctl() {
 revision() { sed -n 's/.*"revision":\([0-9][0-9]*\).*/\1/p'; }
 
 [ -d "$dir" ] || { (umask 022; mkdir -p -- "${dir%/*}") && mkdir -p -- "$dir"; } || exit 74
-rm -f -- "$dir/$draft"etcd-* # of runs that were killed
-tmp=$dir/$draft$name
-trap 'rm -f -- "$dir/$draft"etcd-*' EXIT
+rm -f -- "$dir"/.etcd-* # of runs that were killed
+tmp=$dir/.$name
+trap 'rm -f -- "$dir"/.etcd-*' EXIT
 trap 'exit 74' HUP INT TERM PIPE
 
 # Whoever is cut off from the others still hands out what it knows, which may be old.

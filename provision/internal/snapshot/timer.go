@@ -2,22 +2,18 @@ package snapshot
 
 import (
 	"context"
-	_ "embed"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/etcd"
 )
-
-//go:embed deliver.sh
-var deliverScript host.Code
 
 const (
 	// firstAfter is how long a Timer waits on a master without any snapshot. A new cluster has nothing to save yet.
@@ -33,6 +29,8 @@ const (
 // Schedule says when a Timer takes snapshots, and where it delivers them.
 type Schedule struct {
 	Every time.Duration
+	// Worker is a program and its arguments. It gets one more, and passes that to Work.
+	Worker []string
 	// Directory, if set, must exist. Its subdirectory Cluster gets the copies, which are pruned like the snapshots.
 	Directory, Cluster string
 	// Command, if set, is a program and its arguments. It gets the path of a snapshot as its last argument.
@@ -88,7 +86,7 @@ func (t *Timer) Tick(ctx context.Context, now time.Time) (*Taken, error) {
 		next := now.UTC().Format(nameLayout)
 		errs = append(errs, t.take.try(next, now, func() error {
 			members := t.compare(ctx, next)
-			s, err := take(ctx, t.master, now, t.layout, ".timer-", strconv.Itoa(t.spare))
+			s, err := t.takeAs(ctx, next)
 			if err == nil {
 				s = s.Given(members)
 				taken, name, at = &s, next, now
@@ -158,13 +156,41 @@ func (t *Timer) newest(now time.Time) (name string, at time.Time, err error) {
 	return "", time.Time{}, nil
 }
 
-func (t *Timer) copyToDirectory(ctx context.Context, file string) error {
-	_, err := t.master.Run(ctx, host.Shell("drover-etcd-snapshot-deliver", functionsScript+pruneScript+deliverScript, file, t.schedule.Directory, t.schedule.Cluster,
-		t.layout.keep(), strconv.Itoa(KeepDays), t.layout.db, strconv.Itoa(t.spare), t.master.Name()).Within(deliveryLimit))
-	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
-		err = errors.New(exit.Stderr)
-	}
+// do has the Worker do a job, with the timer's settings.
+func (t *Timer) do(ctx context.Context, j job, limit time.Duration) (Taken, error) {
+	j.Prunes, j.Spare, j.Writer = !t.layout.keepAll, t.spare, t.master.Name()
+	j.Database, j.Endpoint, j.PKI = t.layout.db, t.layout.endpoint, t.layout.pki
+	request, err := json.Marshal(j)
 	if err != nil {
+		return Taken{}, err
+	}
+	res, err := t.master.Run(ctx, host.Cmd{Limit: limit, Argv: append(slices.Clone(t.schedule.Worker), string(request))})
+	if err != nil {
+		return Taken{}, stderrOr(err)
+	}
+	var o outcome
+	if err := json.Unmarshal(res.Stdout, &o); err != nil {
+		return Taken{}, fmt.Errorf("reading the answer of %s: %w", t.schedule.Worker[0], err)
+	}
+	if o.Error != "" {
+		return Taken{}, errors.New(o.Error)
+	}
+	return o.Taken, nil
+}
+
+// takeAs takes a snapshot with the given name.
+func (t *Timer) takeAs(ctx context.Context, name string) (Taken, error) {
+	file := path.Join(t.layout.dir, name)
+	s, err := t.do(ctx, job{Verb: "take", File: file}, limit)
+	if err != nil {
+		return Taken{}, fmt.Errorf("%s: no snapshot of etcd was taken: %w", t.master.Name(), err)
+	}
+	s.Host, s.Path = t.master.Name(), file
+	return s, nil
+}
+
+func (t *Timer) copyToDirectory(ctx context.Context, file string) error {
+	if _, err := t.do(ctx, job{Verb: "copy", File: file, Directory: t.schedule.Directory, Cluster: t.schedule.Cluster}, deliveryLimit); err != nil {
 		return fmt.Errorf("%s was not copied to %s: %w", file, t.schedule.Directory, err)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
@@ -9,19 +10,37 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/local"
 )
+
+// worker is this machine. It does the jobs of a timer in the test's process.
+type worker struct{ local.Host }
+
+func (w worker) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
+	if c.Argv[0] != "worker" {
+		return w.Host.Run(ctx, c)
+	}
+	var out bytes.Buffer
+	err := Work(ctx, c.Argv[1], &out)
+	return host.Result{Stdout: out.Bytes()}, err
+}
+
+func newTimer(s Schedule, now time.Time) *Timer {
+	s.Worker = []string{"worker"}
+	return NewTimer(s, worker{"m1"}, now)
+}
 
 func TestTimer(t *testing.T) {
 	a, _ := begin(t)
 	a.ctl(t, "put", "k", "v")
 	top, handed := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "handed")
 	copies := layout{dir: filepath.Join(top, "prod1")}
-	timer := NewTimer(Schedule{
+	timer := newTimer(Schedule{
 		Every: 6 * time.Hour, Directory: top, Cluster: "prod1",
 		Command: []string{"sh", "-c", `echo secret >&2; [ -e "$0" ] && echo "${1##*/}" >>"$0"`, handed},
-	}, local.Host("m1"), noon)
+	}, noon)
 	timer.layout, timer.spare = a, 0
 	tick := func(after time.Duration, takes bool, errs ...string) {
 		t.Helper()
@@ -80,7 +99,7 @@ func TestTimer(t *testing.T) {
 
 	// A new timer delivers nothing from before its start, also when it cannot take a snapshot.
 	before, _ := os.ReadFile(handed)
-	timer = NewTimer(timer.schedule, local.Host("m1"), noon.Add(20*time.Hour))
+	timer = newTimer(timer.schedule, noon.Add(20*time.Hour))
 	timer.layout, timer.spare = a, 100
 	tick(20*time.Hour, false, "a snapshot that leaves etcd some")
 	if now, _ := os.ReadFile(handed); string(now) != string(before) {
@@ -93,7 +112,7 @@ func TestNothingIsPrunedWhileMembersDiffer(t *testing.T) {
 	a.ctl(t, "put", "k", "v")
 	top := t.TempDir()
 	members := etcd.Agreement{Sides: []etcd.Side{{Members: []string{"m1", "m3"}}, {Members: []string{"m2"}}}}
-	timer := NewTimer(Schedule{Every: time.Minute, Directory: top, Cluster: "c", Compare: func(context.Context) etcd.Agreement { return members }}, local.Host("m1"), noon)
+	timer := newTimer(Schedule{Every: time.Minute, Directory: top, Cluster: "c", Compare: func(context.Context) etcd.Agreement { return members }}, noon)
 	timer.layout, timer.spare = a, 0
 	for n := 1; n <= Keep+3; n++ {
 		want := n
