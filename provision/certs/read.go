@@ -73,7 +73,7 @@ func script(h inventory.Host, root string) host.Code {
 	return host.Header("certs", [][2]string{
 		{"marker", marker}, {"root", root}, {"paths", strings.Join(paths, " ")}, {"keys", strings.Join(keys, " ")},
 		{"units", manifests.KubeletUnit + " " + manifests.ControllerUnit},
-	}...) + pki.PrintCertificates + lookScript
+	}...) + pki.PrintCertificates() + lookScript
 }
 
 func look(ctx context.Context, h host.Reader, script host.Code) (found, error) {

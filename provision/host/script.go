@@ -64,12 +64,13 @@ func Shell(name string, code Code, args ...string) Cmd {
 // nestedMarker starts the sections that nested.sh prints.
 const nestedMarker = "@@drover-nested@@ "
 
+//go:embed nested.sh
+var nestedScript Code
+
 // RunNested defines the shell function run_nested. It runs the script in the variable "nested" as a part of another
 // script, which saves a round trip. That is done in a subshell, so its failure does not end the other script.
 // ParseNested reads what the function prints. The scripts must have different markers.
-//
-//go:embed nested.sh
-var RunNested Code
+func RunNested() Code { return nestedScript }
 
 // ParseNested returns the result of a nested script. It fails if text is incomplete.
 func ParseNested(text string) (Result, error) {

@@ -37,7 +37,7 @@ func TestNested(t *testing.T) {
 		"word=other; echo out; echo no >&2; exit 7": {Stdout: []byte("out\n"), Stderr: []byte("no"), Exit: 7},
 		"cat; cat <<EOF\n$word\nEOF":                {Stdout: []byte("kept\n"), Stderr: []byte{}},
 	} {
-		script := host.Header("test", [][2]string{{"mark", mark}, {"word", "kept"}, {"nested", text}}...) + host.RunNested +
+		script := host.Header("test", [][2]string{{"mark", mark}, {"word", "kept"}, {"nested", text}}...) + host.RunNested() +
 			`echo "${mark}nested"; run_nested; echo "${mark}after $word"; echo "${mark}end"`
 		out, err := host.Query(t.Context(), hosttest.Local{}, "testing", host.Script{Text: script}.Cmd(), func(r host.Result) (host.Output, error) {
 			return r.Output(mark, "nested", "after")

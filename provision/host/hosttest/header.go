@@ -1,10 +1,6 @@
 package hosttest
 
-import (
-	"strings"
-
-	"github.com/droverctl/drover/provision/host"
-)
+import "strings"
 
 // This file undoes host.Header, host.Whole and host.Then. The code between them is never read, so that editing a
 // script does not break its simulation.
@@ -24,13 +20,12 @@ func (op Op) Header() Header { return ReadHeader(string(op.Stdin)) }
 
 // ReadHeader returns the header at the start of a script. A variable may hold another script.
 func ReadHeader(script string) Header {
-	first, rest, _ := strings.Cut(strings.TrimPrefix(script, wholeBegins), "\n")
-	name, ok := strings.CutPrefix(first, "# drover ")
-	if !ok {
+	lines := strings.SplitN(strings.TrimPrefix(script, wholeBegins), "\n", 4) // the name, the locale, PATH, and the rest
+	name, ok := strings.CutPrefix(lines[0], "# drover ")
+	if !ok || len(lines) < 4 {
 		return Header{}
 	}
-	h := Header{name, map[string]string{}, strings.HasPrefix(script, wholeBegins)}
-	rest = strings.TrimPrefix(rest, strings.TrimSuffix(strings.TrimPrefix(string(host.Header("")), "# drover \n"), "\n"))
+	h, rest := Header{name, map[string]string{}, strings.HasPrefix(script, wholeBegins)}, lines[3]
 	for rest != "" && rest[0] != '\n' {
 		name, quoted, _ := strings.Cut(rest, "=")
 		h.Vars[name], rest, _ = unquote(quoted)
@@ -52,7 +47,7 @@ func unquote(text string) (value, rest string, ok bool) {
 			return "", "", false
 		}
 		b.WriteString(text[:at])
-		switch mark := text[at]; mark {
+		switch text[at] {
 		case '\n':
 			return b.String(), text[at+1:], true
 		case '\\': // only before a quote

@@ -51,21 +51,22 @@ var (
 	runningScript host.Code
 	//go:embed rules.sh
 	rulesScript host.Code
-	// FindFelix defines the shell function felix, which prints the PID of Calico's Felix. Paths begin with $root.
-	//
 	//go:embed felix.sh
-	FindFelix host.Code
+	felixScript host.Code
 )
+
+// FindFelix defines the shell function felix, which prints the PID of Calico's Felix. Paths begin with $root.
+func FindFelix() host.Code { return felixScript }
 
 // running returns the code of the section "running", and its variables. It needs $shown from the section "units".
 func (s Scope) running() (host.Code, [][2]string) {
-	code := foreign.DropInsScript + runningScript
+	code := foreign.DropInsScript() + runningScript
 	firewall, pods := slices.Contains(s.Units, manifests.KubeProxyUnit), ""
 	if firewall {
-		code += foreign.FirewallScript + FindFelix + rulesScript
+		code += foreign.FirewallScript() + FindFelix() + rulesScript
 	}
 	if firewall && s.PodNetwork.IsValid() {
-		code, pods = code+foreign.ObstaclesScript, s.PodNetwork.String()
+		code, pods = code+foreign.ObstaclesScript(), s.PodNetwork.String()
 	}
 	return code, [][2]string{
 		{"root", ""}, foreign.Watched(), {"firewall", host.Flag(firewall)}, {"proxy_config", manifests.KubeProxyConfigPath}, {"pods", pods},

@@ -89,7 +89,7 @@ func (s Scope) script(before host.Code) script {
 		section("files", filesScript, list("trees", s.Trees), list("paths", s.Paths), [2]string{"digest_kib", strconv.Itoa(DigestLimit / 1024)})
 	}
 	if pairs := s.keyPairs(); len(pairs) > 0 {
-		section("certificates", pki.PrintCertificates, list("pairs", pairs))
+		section("certificates", pki.PrintCertificates(), list("pairs", pairs))
 	}
 	if len(s.Digested) > 0 {
 		section("digests", digestsScript, list("digested", s.Digested))

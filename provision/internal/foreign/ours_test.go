@@ -19,7 +19,7 @@ func TestOurs(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	script := strings.NewReplacer("/var/lib/drover/started", dir, "/etc/systemd/system", dir).Replace(string(OursScript))
+	script := strings.NewReplacer("/var/lib/drover/started", dir, "/etc/systemd/system", dir).Replace(string(OursScript()))
 	out, err := exec.Command("sh", "-c", script+`for u in written empty copied absent started; do ! ours $u || echo $u; done`).CombinedOutput()
 	if want := "written\nstarted\n"; err != nil || string(out) != want {
 		t.Errorf("drover's units are %q (%v), want %q", out, err, want)

@@ -21,11 +21,12 @@ const hidden = "(private key)"
 // a pointer, because fmt cannot call methods on unexported struct fields and would print its value.
 type Key struct{ private *ecdsa.PrivateKey }
 
+//go:embed certificates.sh
+var certificatesScript host.Code
+
 // PrintCertificates defines the shell function `certificates FILE`. It prints only the whole certificates of a PEM file, so
 // that a key in the same file stays on its host, also if the file is damaged. For a key it prints KeyMark. It starts no process.
-//
-//go:embed certificates.sh
-var PrintCertificates host.Code
+func PrintCertificates() host.Code { return certificatesScript }
 
 // KeyMark is the line that stands for a key in the output of PrintCertificates.
 const KeyMark = "(key)"

@@ -68,7 +68,7 @@ func TestManagedScriptNested(t *testing.T) {
 		}
 		want, wantErr := Query(t.Context(), m, m.agent(), true)
 		header := host.Header("test", [2]string{"nested", string(ManagedScript(m.agent().Program).Text)})
-		out, err := m.run(t.Context(), host.Script{Text: header + host.RunNested + "run_nested"}.Cmd())
+		out, err := m.run(t.Context(), host.Script{Text: header + host.RunNested() + "run_nested"}.Cmd())
 		if err != nil {
 			t.Fatal(err)
 		}

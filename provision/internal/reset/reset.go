@@ -191,7 +191,7 @@ func (h Host) script(name string, end host.Code) host.Code {
 	return host.Header(name, [][2]string{
 		{"marker", marker}, {"with_backups", host.Flag(h.WithBackups)}, {"units", strings.Join(h.Units, " ")},
 		{"files", strings.Join(h.Files, "\n")}, {"dirs", strings.Join(h.dirs(), "\n")}, {"cidrs", strings.Join(networks, " ")},
-	}...) + foreign.OursScript + functions + end
+	}...) + foreign.OursScript() + functions + end
 }
 
 // systemDirs lists system directories, which are never removed.

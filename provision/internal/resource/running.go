@@ -105,7 +105,7 @@ func calicoRules(hostname string, needs []plan.ID) Step {
 			if err != nil {
 				return err
 			}
-			script := host.Whole(host.Header("felix", [2]string{"root", ""}) + facts.FindFelix + felixScript)
+			script := host.Whole(host.Header("felix", [2]string{"root", ""}) + facts.FindFelix() + felixScript)
 			if _, err := h.Run(ctx, host.Script{Text: script}.Cmd()); err != nil {
 				return err
 			}

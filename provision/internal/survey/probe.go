@@ -44,7 +44,7 @@ func (s Scope) script(nested host.Code) host.Code {
 	return host.Header("survey", [][2]string{
 		{"commands", list(s.Commands)}, {"units", list(s.Units)}, {"names", list(s.Names)}, {"files", list(s.Files)},
 		{"authorities", list(authorities())}, {"marker", marker}, {"root", ""}, foreign.Watched(), {"nested", string(nested)},
-	}...) + host.RunNested + ListenersScript() + foreign.OursScript + foreign.DropInsScript + foreign.FirewallScript +
+	}...) + host.RunNested() + ListenersScript() + foreign.OursScript() + foreign.DropInsScript() + foreign.FirewallScript() +
 		sudoScript + storageScript + systemScript + script
 }
 

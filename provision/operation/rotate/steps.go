@@ -203,7 +203,7 @@ func (s *stage) checkKubelets(ctx context.Context, w resource.Env) error {
 				return err
 			}
 			for _, file := range desired.KubeletCertificates() {
-				res, err := from.Probe(ctx, host.Shell("drover-certificate", pki.PrintCertificates+certificateScript, file))
+				res, err := from.Probe(ctx, host.Shell("drover-certificate", pki.PrintCertificates()+certificateScript, file))
 				if err != nil {
 					return err
 				}
