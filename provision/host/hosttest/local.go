@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"testing"
 
 	"github.com/droverctl/drover/provision/host"
 )
@@ -35,4 +38,16 @@ func Exec(cmd *exec.Cmd) (host.Result, error) {
 		err = nil
 	}
 	return host.Result{Stdout: stdout.Bytes(), Stderr: stderr.Bytes(), Exit: cmd.ProcessState.ExitCode()}, err
+}
+
+// Programs puts shell scripts, by their names, at the front of PATH for the rest of a test.
+func Programs(t testing.TB, scripts map[string]string) {
+	t.Helper()
+	bin := t.TempDir()
+	for name, script := range scripts {
+		if err := os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 }

@@ -159,3 +159,10 @@ func TestWorst(t *testing.T) {
 		}
 	}
 }
+
+func TestTail(t *testing.T) {
+	hosttest.Programs(t, map[string]string{"journalctl": `echo "$*"`})
+	if got, err := Tail(t.Context(), local{}, "x.service", 7); err != nil || !strings.HasSuffix(got, " -n 7 -u x.service\n") {
+		t.Errorf("%q, %v", got, err)
+	}
+}

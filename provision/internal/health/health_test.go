@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/host/hosttest"
 )
 
 // played treats each connection as the next of its acts says, and repeats the last.
@@ -80,5 +83,17 @@ func TestPortsOfTheInventory(t *testing.T) {
 		if got := page(&c, h, unit); got != want {
 			t.Errorf("%s: %q", unit, got)
 		}
+	}
+}
+
+// containerd is asked again as long as ctr cannot reach it.
+func TestContainerdIsAskedAgain(t *testing.T) {
+	asked := t.TempDir() + "/asked"
+	hosttest.Programs(t, map[string]string{"sleep": "", "ctr": `echo "$*" >>` + asked + `; [ "$(wc -l <` + asked + `)" -gt 1 ]`})
+	script := host.Header("containerd", [][2]string{{"seconds", "60"}, {"socket", "/a socket"}}...) + containerdScript
+	script = host.Code(strings.Replace(string(script), "/opt/drover/containerd/current/bin/", "", 1))
+	res, err := hosttest.Local{}.Probe(t.Context(), host.Script{Text: script}.Cmd())
+	if text, _ := os.ReadFile(asked); err != nil || res.Exit != 0 || string(text) != strings.Repeat("--address /a socket version\n", 2) {
+		t.Errorf("%q, %v, %v", text, err, res.Err())
 	}
 }

@@ -1,7 +1,9 @@
 package reset
 
 import (
+	"errors"
 	"net/netip"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -237,7 +239,7 @@ FAILED
 		t.Run(name, func(t *testing.T) {
 			h := Host{Units: []string{"containerd.service", "etcd.service", "kubelet.service"}, WithBackups: c.withBackups}
 			cmd := exec.Command("unshare", "--mount", "--propagation", "private", "sh", "-s")
-			cmd.Stdin = strings.NewReader(machine + c.layout + string(h.script("test", use+tell)))
+			cmd.Stdin = strings.NewReader(machine + c.layout + "\n" + string(h.script("test", use+tell)))
 			if out, err := cmd.CombinedOutput(); err != nil || string(out) != c.want {
 				t.Errorf("%v\n%s", err, out)
 			}
@@ -256,5 +258,19 @@ func TestWipeLooksAgain(t *testing.T) {
 	left = marker + "traces\nfile /etc/drover/haproxy.cfg\n" + marker + "end\n"
 	if err := master().Wipe(t.Context(), m); err == nil || !strings.Contains(err.Error(), "m: it was reset, but this is still there: file /etc/drover/haproxy.cfg") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// The directory of the lock and the history goes with them, unless something else is there.
+func TestForgetScript(t *testing.T) {
+	for other, stays := range map[string]bool{"lock/a": false, "etcd-snapshots": true} {
+		top := t.TempDir()
+		if err := errors.Join(os.MkdirAll(top+"/lock", 0o700), os.MkdirAll(top+"/"+other, 0o700)); err != nil {
+			t.Fatal(err)
+		}
+		res, err := hosttest.Local{}.Probe(t.Context(), host.Shell("drover-forget", forgetScript, top, top+"/lock", top+"/history"))
+		if left, gone := os.ReadDir(top); err != nil || res.Exit != 0 || (gone == nil) != stays || len(left) > 1 {
+			t.Errorf("with %s: %v, %v; left: %v, %v", other, err, res.Err(), left, gone)
+		}
 	}
 }

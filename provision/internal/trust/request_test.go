@@ -56,6 +56,9 @@ func TestALookTakesNoKey(t *testing.T) {
 			t.Errorf("%s has left the master", f.Path)
 		}
 	}
+	if all, err := Parse(master(string(Script()))); err != nil || !all.HasKeys() || all.UID() != held.UID() {
+		t.Errorf("the script that does read the keys: %v", err)
+	}
 	b, err := request.Parse(said)
 	if err != nil {
 		t.Fatal(err)
