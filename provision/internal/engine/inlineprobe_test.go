@@ -19,13 +19,13 @@ type quick struct {
 	cut bool // its output is truncated
 }
 
-func (q quick) WriteFilesThen(ctx context.Context, files []host.File, look string) ([]byte, error) {
+func (q quick) WriteFilesThen(ctx context.Context, files []host.File, look host.Code) ([]byte, error) {
 	for _, f := range files {
 		if err := os.WriteFile(f.Path, f.Content, f.Mode); err != nil {
 			return nil, err
 		}
 	}
-	out, err := exec.CommandContext(ctx, "sh", "-c", look).Output()
+	out, err := exec.CommandContext(ctx, "sh", "-c", string(look)).Output()
 	if q.cut {
 		out = out[:len(out)/2]
 	}

@@ -28,7 +28,7 @@ type Writer struct {
 	fence Fence
 }
 
-var _ host.Writer = (*Writer)(nil)
+var _ host.WriteProber = (*Writer)(nil)
 
 // Writer returns a Writer for the host that uses the given fence.
 func (c *Conn) Writer(f Fence) *Writer { return &Writer{c, f} }
