@@ -113,9 +113,6 @@ func Run(ctx context.Context, o Options) error {
 	if _, err := daemon.SdNotify(false, daemon.SdNotifyReady); err != nil {
 		return fmt.Errorf("reporting the start to systemd: %w", err)
 	}
-	if err := releaseCode(); err != nil {
-		o.Log.Info("unused code stays in memory", "err", err)
-	}
 	o.Log.Info("started", "version", o.Version)
 	var unelected sync.WaitGroup // on every master: without valid certificates there is no leader
 	unelected.Go(func() { certificates.New(env, o.CertificateLifetime).Run(ctx) })

@@ -67,7 +67,6 @@ func runCheck(a *app, c *cobra.Command, cluster *inventory.Cluster) (provision.C
 			return provision.CheckReport{}, err
 		}
 	}
-	tuneGC(cluster, true) // a read-only run: favor low memory use
 	o := a.runOptions(nil)
 	o.Warn = nil // a cluster in sync prints nothing
 	return provision.Check(c.Context(), cluster, o)

@@ -112,7 +112,6 @@ func (a *app) operate(c *cobra.Command, cluster *inventory.Cluster, o operation.
 // planOperation makes the first plan of an operation and prints its warnings. The caller closes the runner.
 func planOperation(ctx context.Context, a *app, cluster *inventory.Cluster, o operation.Operation, flags runFlags) (*runner, error) {
 	progress := a.probeProgress(cluster, o.Select(cluster, nil).Hosts)
-	tuneGC(cluster, flags.readOnly)
 	r := newRunner(a, cluster, flags, progress)
 	p, err := r.client.Plan(ctx, o)
 	progress.Close()

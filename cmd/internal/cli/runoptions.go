@@ -3,8 +3,6 @@ package cli
 import (
 	"os"
 	"path/filepath"
-	"runtime"
-	"runtime/debug"
 	"time"
 
 	"github.com/droverctl/drover/cmd/internal/view"
@@ -52,35 +50,3 @@ func (a *app) probeProgress(c *inventory.Cluster, hosts []inventory.Host) *view.
 	}
 	return a.view.Hosts("looked at", names)
 }
-
-// tuneGC tunes the garbage collector for large clusters. Read-only runs, which Puppet starts often, collect more
-// often to save memory. Other runs collect less often, because garbage collection took a fifth of their CPU time; a
-// soft memory limit of 512 KiB per host bounds their heap.
-func tuneGC(cluster *inventory.Cluster, readOnly bool) {
-	switch n := len(cluster.Hosts()); {
-	case n <= large:
-	case readOnly:
-		collectFrom(int64(n)*heapPerHost, 60)
-	default:
-		debug.SetGCPercent(700)
-		debug.SetMemoryLimit(int64(n) << 19)
-	}
-}
-
-// heapPerHost is about the memory in bytes that a read-only run needs for each host at its peak.
-const heapPerHost = 96 << 10
-
-// collectFrom turns the garbage collector off until the process uses limit bytes, and then sets it to percent. A heap
-// that only grows would be collected twenty times on its way to the size that it needs anyway.
-func collectFrom(limit int64, percent int) {
-	before := debug.SetMemoryLimit(-1) // reads the operator's GOMEMLIMIT
-	debug.SetMemoryLimit(min(before, limit))
-	debug.SetGCPercent(-1)
-	runtime.AddCleanup(new([32]byte), func(struct{}) { // runs after the first collection
-		debug.SetGCPercent(percent)
-		debug.SetMemoryLimit(before)
-	}, struct{}{})
-}
-
-// large is the number of hosts above which tuneGC applies.
-const large = 256

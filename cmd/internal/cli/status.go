@@ -46,7 +46,6 @@ func inspect(ctx context.Context, a *app, health bool, show func(*status.Observa
 		return err
 	}
 	progress := a.probeProgress(cluster, cluster.Hosts())
-	tuneGC(cluster, false)
 	options := a.runOptions(progress)
 	options.Health = health
 	client := provision.NewClient(cluster, options)

@@ -64,7 +64,6 @@ func writeSupport(ctx context.Context, a *app, request provision.SupportRequest,
 		return fmt.Errorf("cannot create the archive: %w: name a new file with --out", err)
 	}
 	progress := a.probeProgress(cluster, cluster.Hosts())
-	tuneGC(cluster, false)
 	archive.Support = provision.ReadSupport(ctx, cluster, a.runOptions(progress), request)
 	progress.Close()
 	if err := errors.Join(archive.Write(file), file.Close()); err != nil {
