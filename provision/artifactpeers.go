@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/fanout"
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // artifactPeers sets up fan-out, in which hosts download the release files that the plan installs from each

@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/cluster"
 	"github.com/droverctl/drover/provision/internal/quota"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // likelyCause returns the alarm of a full etcd with its fix, if a run has failed and the alarm is raised; otherwise "".

@@ -6,7 +6,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // recheckGates runs after a plan has been applied. A gate is a step that waits for a health condition, such as

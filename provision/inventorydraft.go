@@ -6,9 +6,9 @@ import (
 	"maps"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/draft"
+	"github.com/droverctl/drover/provision/inspect/discover/draft"
+	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/readiness"
 )
 
 // Draft is a generated first inventory.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/intake"
+	"github.com/droverctl/drover/provision/inspect/discover/intake"
 	"github.com/droverctl/drover/provision/internal/puppetdb"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/bgp"
 	"github.com/droverctl/drover/provision/internal/desired"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // manualBigIPs returns the commands that the operator must enter on BIG-IPs whose BGP configuration drover does not

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/inspect/readiness"
+	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/internal/assess"
 	"github.com/droverctl/drover/provision/internal/details"
 	"github.com/droverctl/drover/provision/internal/fleet"
@@ -19,8 +21,6 @@ import (
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/apply"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/readiness"
-	"github.com/droverctl/drover/provision/status"
 )
 
 // Plan is what an operation would change, with the observation that it is based on. It does not change after

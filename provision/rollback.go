@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/removal"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // rollbackTimeout limits all rollbacks of a run.

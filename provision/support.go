@@ -12,11 +12,11 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/inspect/readiness"
+	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/internal/evidence"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/readiness"
-	"github.com/droverctl/drover/provision/status"
 )
 
 // Support is what `drover support` has read. A part that could not be read is nil, and Gaps says why. Journals and

@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/operation/apply"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // BenchmarkBootstrap makes clusters of three sizes from bare machines, with the

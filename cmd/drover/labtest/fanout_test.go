@@ -28,7 +28,7 @@ import (
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/operation/apply"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // handedOn are the releases that the tests of distribution have large stand-ins for:

@@ -29,9 +29,9 @@ var layers = []struct {
 
 // pure packages turn data into data.
 var pure = []string{
-	"inventory", "manifests", "provision/plan", "provision/report",
+	"inventory", "manifests", "provision/plan", "provision/plan/report",
 	"provision/internal/allocatable", "provision/internal/bgp", "provision/internal/calico", "provision/internal/capacity", "provision/internal/catalog",
-	"provision/internal/desired", "provision/internal/draft", "provision/internal/intake", "provision/internal/membership", "provision/internal/ospackage", "provision/internal/placement",
+	"provision/internal/desired", "provision/inspect/discover/draft", "provision/inspect/discover/intake", "provision/internal/membership", "provision/internal/ospackage", "provision/internal/placement",
 	"provision/internal/preflight",
 }
 

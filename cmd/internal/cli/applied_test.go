@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // How an apply ends that did what it could.

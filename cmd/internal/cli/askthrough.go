@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/droverctl/drover/provision/forwarding"
+	"github.com/droverctl/drover/provision/controller/forwarding"
 )
 
 // askThroughCommand is a hidden command that drover runs on a master to test a new node. Other versions of drover call

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/operation/backup"
+	"github.com/droverctl/drover/provision/operation/etcd/backup"
 )
 
 func backupCommand(a *app) *cobra.Command {

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision/status"
+	"github.com/droverctl/drover/provision/inspect/status"
 )
 
 // This file implements `drover bgp status`, which reports the BGP sessions between Calico's BIRD daemon on each

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision/status"
+	"github.com/droverctl/drover/provision/inspect/status"
 )
 
 // bigIPServicesCommand returns `drover bigip services`.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision/readiness"
+	"github.com/droverctl/drover/provision/inspect/readiness"
 )
 
 // This file implements `drover capacity`. Its checks are grouped in tiers by what they need: tier 0 only the

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision/certs"
+	"github.com/droverctl/drover/provision/inspect/certs"
 )
 
 // certsCommand returns `drover certs`.

@@ -13,13 +13,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/droverctl/drover/cmd/internal/ask"
+	"github.com/droverctl/drover/cmd/internal/cli/ask"
 	"github.com/droverctl/drover/cmd/internal/redact"
 	"github.com/droverctl/drover/cmd/internal/runlog"
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // This file has drover's root command with its global flags, and loads the inventory for the subcommands.

@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/droverctl/drover/provision/operation/defrag"
+	"github.com/droverctl/drover/provision/operation/etcd/defrag"
 )
 
 // etcdDefragCommand returns `drover etcd defrag`.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/droverctl/drover/provision/operation/recovery"
+	"github.com/droverctl/drover/provision/operation/etcd/recovery"
 )
 
 // etcdRecoverCommand returns `drover etcd recover`, which makes one master the cluster after the quorum is lost.

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision/operation/backup"
+	"github.com/droverctl/drover/provision/operation/etcd/backup"
 )
 
 // This file implements `drover etcd snapshot`. The command holds the cluster-wide lock, so that no other drover

@@ -9,7 +9,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/readiness"
+	"github.com/droverctl/drover/provision/inspect/readiness"
 )
 
 // This file defines drover's exit codes and maps errors to them. The "fleet's lock" is the cluster-wide lock that

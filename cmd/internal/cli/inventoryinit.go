@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/readiness"
+	"github.com/droverctl/drover/provision/inspect/readiness"
 )
 
 // This file implements `drover inventory init`, which gathers facts from hosts over SSH and writes a first

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // Where nobody is there no plan takes a machine out of the cluster, whoever made it.

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision/readiness"
+	"github.com/droverctl/drover/provision/inspect/readiness"
 )
 
 // This file has the commands that examine hosts without needing a cluster: `drover facts` and `drover preflight`.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/readiness"
+	"github.com/droverctl/drover/provision/inspect/readiness"
 )
 
 // runChecks runs the checks that precede a change: those of the operation itself, preflight and capacity. It prints

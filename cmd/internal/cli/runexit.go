@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/droverctl/drover/provision"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // runExitCode returns the exit code of a run whose report was printed, as a codeError without a message, or nil for

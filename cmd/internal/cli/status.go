@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision"
-	"github.com/droverctl/drover/provision/status"
+	"github.com/droverctl/drover/provision/inspect/status"
 )
 
 // statusCommand returns `drover status`.

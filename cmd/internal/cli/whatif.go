@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/readiness"
+	"github.com/droverctl/drover/provision/inspect/readiness"
 )
 
 // whatIfFlags are the flags of `drover capacity` that describe hypothetical changes.

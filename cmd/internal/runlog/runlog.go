@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // Header is the first line of a log: the command, its inventory and its user.

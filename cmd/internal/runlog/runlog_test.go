@@ -14,7 +14,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 var begin = time.Date(2026, 8, 1, 12, 0, 0, 0, time.UTC)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/operation/backup"
+	"github.com/droverctl/drover/provision/operation/etcd/backup"
 )
 
 // Backup prints which cluster and time a backup is of and, if it was verified, what is in it.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/status"
 )
 
 // BGP prints the result of `drover bgp status`. It shows each BGP session between a host and a BIG-IP as both ends

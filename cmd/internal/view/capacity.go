@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/readiness"
 )
 
 // capacityReportJSON is the output of `drover capacity -o json`. A waiver is an entry of the inventory that accepts

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/readiness"
 )
 
 // This file prepares the usage bars of the HTML report of `drover capacity`, and its section on failure domains.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/readiness"
 )
 
 // This file renders parts of the text report of `drover capacity`: the results of simulated pod scheduling, and

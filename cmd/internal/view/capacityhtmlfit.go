@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/readiness"
 )
 
 // This file prepares template data for the HTML report of `drover capacity`: the results of simulated pod

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/droverctl/drover/provision/certs"
+	"github.com/droverctl/drover/provision/inspect/certs"
 	"github.com/droverctl/drover/provision/listing"
 )
 

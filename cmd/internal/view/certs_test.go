@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/certs"
+	"github.com/droverctl/drover/provision/inspect/certs"
 )
 
 func TestCertsOfAThousandHostsFitAScreen(t *testing.T) {

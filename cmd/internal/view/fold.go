@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // fold groups the progress lines of a long run when there is no live display: the same resource on several hosts,

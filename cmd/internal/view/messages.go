@@ -9,7 +9,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // LogFormat is the value of --log-format: the format of messages on standard error.

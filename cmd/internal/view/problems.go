@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/readiness"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/inspect/readiness"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // This file renders problems: mistakes in the inventory, and the findings of checks on hosts. The inventory can

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // Progress shows the progress of a run on standard error: as a live table of hosts (the board) on a terminal, as

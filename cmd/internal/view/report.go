@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // Report prints the final summary of a run. Besides done or failed, a change can be Cut (interrupted), Left

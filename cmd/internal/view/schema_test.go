@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/provision/certs"
+	"github.com/droverctl/drover/provision/inspect/certs"
+	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/status"
 )
 
 // schema is what a schema says of the fields of a document.

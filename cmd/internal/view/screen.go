@@ -9,7 +9,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"github.com/vbauerster/cupwriter"
 
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // Screen is a terminal that supports cursor movement, on which the live progress display can be redrawn.

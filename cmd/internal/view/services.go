@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/status"
 )
 
 // Services prints the result of `drover bigip services`: for each BIG-IP a row for each port of a Service, and then

@@ -3,7 +3,7 @@ package view
 import (
 	"fmt"
 
-	"github.com/droverctl/drover/provision/operation/backup"
+	"github.com/droverctl/drover/provision/operation/etcd/backup"
 )
 
 // Snapshot prints the revision, size, digest and location of an etcd snapshot. The snapshot is kept on a master

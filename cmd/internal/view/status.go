@@ -9,8 +9,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/status"
 )
 
 // maxRows is the number of hosts above which only unhealthy ones get a row. It also limits lists of names and

@@ -14,8 +14,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests/goldentest"
+	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/status"
 )
 
 var update = flag.Bool("update", false, "write what the tests got as what they want")

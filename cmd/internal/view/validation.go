@@ -5,8 +5,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/listing"
-	"github.com/droverctl/drover/provision/readiness"
 )
 
 // Validation is the result of `drover validate`.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // View writes to a command's streams: data to Out, messages to Err.

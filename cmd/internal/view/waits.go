@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // waits decides when to print progress messages for plan changes that are waiting for a condition, if the

@@ -11,11 +11,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/controller/certificates/renewal"
 	"github.com/droverctl/drover/provision/controller/loop"
 	"github.com/droverctl/drover/provision/internal/local"
 	"github.com/droverctl/drover/provision/internal/lock"
 	"github.com/droverctl/drover/provision/internal/pki"
-	"github.com/droverctl/drover/provision/internal/renewal"
 )
 
 // New returns the loop. It makes certificates that last for validity; 0 means a year.

@@ -16,7 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // manualBigIP adds steps that wait for each host's BGP session with a BIG-IP that the operator configures by

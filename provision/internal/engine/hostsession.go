@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // hostSession tracks the changes of one host, so that the hook Engine.Enter is called once before the first change,

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // kubelet returns a unit with a file that only it reads, and with a CA certificate that the API

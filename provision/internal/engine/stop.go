@@ -9,7 +9,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/plan"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // Finish returns a context that lets running changes finish after ctx is canceled. It is canceled one grace

@@ -8,7 +8,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/lock"
 	"github.com/droverctl/drover/provision/internal/puppet"
-	"github.com/droverctl/drover/provision/report"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // PuppetAgents disables the Puppet agent of each host while drover changes that host, so that the two do not work

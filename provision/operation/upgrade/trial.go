@@ -13,8 +13,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/trial"
 	"github.com/droverctl/drover/provision/internal/versions"
+	"github.com/droverctl/drover/provision/operation/upgrade/trial"
 	"github.com/droverctl/drover/provision/plan"
 )
 

@@ -20,9 +20,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/restore"
 	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/operation"
+	"github.com/droverctl/drover/provision/operation/etcd/recovery/restore"
 	"github.com/droverctl/drover/provision/plan"
 )
 

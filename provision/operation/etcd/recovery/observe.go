@@ -15,8 +15,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/identity"
 	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/internal/reach"
-	"github.com/droverctl/drover/provision/internal/restore"
 	"github.com/droverctl/drover/provision/operation"
+	"github.com/droverctl/drover/provision/operation/etcd/recovery/restore"
 )
 
 // planner holds what a recovery has read.

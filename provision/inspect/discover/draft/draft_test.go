@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/draft"
+	"github.com/droverctl/drover/provision/inspect/discover/draft"
 	"github.com/droverctl/drover/provision/internal/survey"
 )
 
