@@ -8,7 +8,7 @@ import (
 )
 
 // This file decodes and validates the inventory's capacity block: the workloads that must fit, and the thresholds
-// and waivers of capacity checks. The checks themselves are in provision/internal/capacity.
+// and waivers of capacity checks. The checks themselves are in provision/internal/checks/capacity.
 
 // CapacityCheck describes a check of the cluster's sizing that the inventory can refer to by ID. Every check
 // can be waived (its result accepted), and some have configurable thresholds.

@@ -7,12 +7,12 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
-	"github.com/droverctl/drover/provision/internal/assess"
-	"github.com/droverctl/drover/provision/internal/desired"
-	"github.com/droverctl/drover/provision/internal/engine"
+	"github.com/droverctl/drover/provision/internal/core/assess"
+	"github.com/droverctl/drover/provision/internal/core/desired"
+	"github.com/droverctl/drover/provision/internal/core/engine"
+	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/fleet"
-	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
 )

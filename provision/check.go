@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/lock"
+	"github.com/droverctl/drover/provision/internal/fleet/lock"
 	"github.com/droverctl/drover/provision/operation/apply"
 	"github.com/droverctl/drover/provision/plan"
 )

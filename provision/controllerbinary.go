@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/listing"
 )
 

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/cluster"
-	"github.com/droverctl/drover/provision/internal/quota"
+	"github.com/droverctl/drover/provision/internal/core/assess/quota"
+	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/plan/report"
 )
 

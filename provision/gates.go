@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/history"
-	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/fleet/history"
 	"github.com/droverctl/drover/provision/plan/report"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/inspect/discover/draft"
 	"github.com/droverctl/drover/provision/inspect/readiness"
-	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/core/observed"
 )
 
 // Draft is a generated first inventory.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/inspect/discover/intake"
-	"github.com/droverctl/drover/provision/internal/puppetdb"
+	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
 )
 
 // importLimit is the timeout of an import. PuppetDB returns a thousand hosts in a second or two.

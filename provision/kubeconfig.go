@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/access"
-	"github.com/droverctl/drover/provision/internal/cluster"
-	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/core/identity"
+	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/fleet"
-	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/kubernetes/access"
+	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/pki"
-	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
 // Kubeconfig issues a kubeconfig. It is secret: it contains a new key and a client certificate. Kubeconfig connects

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/history"
-	"github.com/droverctl/drover/provision/internal/lock"
-	"github.com/droverctl/drover/provision/internal/reset"
+	"github.com/droverctl/drover/provision/internal/core/steps/reset"
+	"github.com/droverctl/drover/provision/internal/fleet/history"
+	"github.com/droverctl/drover/provision/internal/fleet/lock"
 )
 
 type (

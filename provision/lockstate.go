@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/droverctl/drover/provision/internal/lock"
-	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/fleet/lock"
 )
 
 // LockState is the state of the fleet lock, which keeps two drover runs from changing a cluster at once. A run

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/core/desired"
 	"github.com/droverctl/drover/provision/plan"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"github.com/droverctl/drover/provision/internal/lock"
-	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/fleet/lock"
 	"github.com/droverctl/drover/provision/operation"
 )
 

@@ -5,10 +5,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/droverctl/drover/provision/internal/core/steps/removal"
+	"github.com/droverctl/drover/provision/internal/core/steps/reset"
 	"github.com/droverctl/drover/provision/internal/fleet"
-	"github.com/droverctl/drover/provision/internal/history"
-	"github.com/droverctl/drover/provision/internal/removal"
-	"github.com/droverctl/drover/provision/internal/reset"
+	"github.com/droverctl/drover/provision/internal/fleet/history"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/removal"
+	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
 )

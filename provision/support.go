@@ -14,8 +14,8 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/inspect/status"
-	"github.com/droverctl/drover/provision/internal/evidence"
-	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
 	"github.com/droverctl/drover/provision/plan"
 )
 

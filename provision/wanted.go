@@ -9,14 +9,14 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
-	"github.com/droverctl/drover/provision/internal/assess"
-	"github.com/droverctl/drover/provision/internal/desired"
-	"github.com/droverctl/drover/provision/internal/facts"
-	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/trust"
-	"github.com/droverctl/drover/provision/internal/versions"
+	"github.com/droverctl/drover/provision/internal/core/assess"
+	"github.com/droverctl/drover/provision/internal/core/desired"
+	"github.com/droverctl/drover/provision/internal/core/identity"
+	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/core/versions"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
 // reads returns what the probe of each host must read for the resources that will be rendered for it.

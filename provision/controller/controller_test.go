@@ -31,8 +31,8 @@ import (
 
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/kube"
-	"github.com/droverctl/drover/provision/internal/kube/kubetest"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube/kubetest"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/wait"
 )

@@ -24,7 +24,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/droverctl/drover/provision/host/hosttest"
-	"github.com/droverctl/drover/provision/internal/calico/calicotest"
+	"github.com/droverctl/drover/provision/internal/kubernetes/calico/calicotest"
 )
 
 // Config describes a fleet.

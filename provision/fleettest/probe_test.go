@@ -8,7 +8,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
-	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
 )
 
 // probed is a simulated host that is only looked at.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/bigiptest"
-	"github.com/droverctl/drover/provision/internal/icontrol"
-	"github.com/droverctl/drover/provision/internal/lbconfig"
-	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/bigip/icontrol"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 )
 
 // Services is the management API of a BIG-IP with a services block. No controller runs: Serve does its work.

@@ -7,11 +7,11 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/assess"
-	"github.com/droverctl/drover/provision/internal/desired"
-	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/internal/removal"
-	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/core/assess"
+	"github.com/droverctl/drover/provision/internal/core/desired"
+	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/plan"
 )
 

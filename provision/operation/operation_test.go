@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/plan"
 )
 

@@ -63,7 +63,7 @@ func (tr *tree) testRules(t *testing.T) {
 			header + `const c = "a prefix: to fix" // fix: in a comment`,
 			header + `import "` + module + `inventory/diag"; const c = "  " + diag.FixLabel + "b"`,
 		},
-		"imports": {importing(module + "provision/operation/apply"), importing(module + "provision/internal/ssh")},
+		"imports": {importing(module + "provision/operation/apply"), importing(module + "provision/internal/fleet/ssh")},
 		"doc":     {"package x"},
 		"output":  {importing("log"), header + `import "fmt"; func f() { fmt.Println() }`},
 		"observation": {

@@ -30,9 +30,9 @@ var layers = []struct {
 // pure packages turn data into data.
 var pure = []string{
 	"inventory", "manifests", "provision/plan", "provision/plan/report",
-	"provision/internal/allocatable", "provision/internal/bgp", "provision/internal/calico", "provision/internal/capacity", "provision/internal/catalog",
-	"provision/internal/desired", "provision/inspect/discover/draft", "provision/inspect/discover/intake", "provision/internal/membership", "provision/internal/ospackage", "provision/internal/placement",
-	"provision/internal/preflight",
+	"provision/internal/checks/allocatable", "provision/internal/bigip/bgp", "provision/internal/kubernetes/calico", "provision/internal/checks/capacity", "provision/internal/puppet/catalog",
+	"provision/internal/core/desired", "provision/inspect/discover/draft", "provision/inspect/discover/intake", "provision/internal/machine/membership", "provision/internal/machine/ospackage", "provision/internal/checks/placement",
+	"provision/internal/checks/preflight",
 }
 
 // reserved lists imports that only certain packages may use.
@@ -40,9 +40,9 @@ var reserved = []struct {
 	what string
 	by   []string
 }{
-	{"golang.org/x/crypto/ssh", []string{"provision/internal/ssh", "provision/internal/backup", "provision/host/hosttest", "provision/fleettest", "cmd/drover-lab"}},
-	{"github.com/pkg/sftp", []string{"provision/internal/ssh", "provision/host/hosttest", "cmd/drover-lab"}},
-	{module + "provision/internal/ssh", []string{"provision/internal/ssh", "provision/internal/fleet"}},
+	{"golang.org/x/crypto/ssh", []string{"provision/internal/fleet/ssh", "provision/internal/etcd/backup", "provision/host/hosttest", "provision/fleettest", "cmd/drover-lab"}},
+	{"github.com/pkg/sftp", []string{"provision/internal/fleet/ssh", "provision/host/hosttest", "cmd/drover-lab"}},
+	{module + "provision/internal/fleet/ssh", []string{"provision/internal/fleet/ssh", "provision/internal/fleet"}},
 	{"github.com/spf13/cobra", []string{"cmd/internal/cli", "cmd/drover-lab/internal/cli"}},
 	{"github.com/hashicorp/hcl/v2", []string{"inventory"}},
 }
@@ -96,28 +96,28 @@ func allowed(from, to string) bool {
 
 func TestImportRules(t *testing.T) {
 	for from, to := range map[string]string{
-		"inventory":                   "net",
-		"inventory/diag":              module + "inventory",
-		"manifests":                   module + "provision/plan",
-		"provision/plan":              "os/exec",
-		"provision/internal/capacity": "net/http",
-		"provision/internal/kube":     "golang.org/x/crypto/ssh",
-		"provision":                   module + "cmd/internal/view",
-		"provision/internal/engine":   "github.com/spf13/cobra",
-		"cmd/internal/cli":            module + "cmd/drover-lab/internal/lab",
-		"cmd/drover-lab/internal/lab": module + "provision",
-		"cmd/drover":                  "github.com/spf13/cobra",
-		"provision/internal/reset":    module + "provision/internal/ssh",
-		"provision/internal/resource": "golang.org/x/crypto/ssh/agent",
-		"provision/operation/upgrade": module + "provision/operation/apply",
-		"provision/operation/drain/x": module + "provision/operation/remove/y",
-		"somewhere":                   module + "inventory",
+		"inventory":                           "net",
+		"inventory/diag":                      module + "inventory",
+		"manifests":                           module + "provision/plan",
+		"provision/plan":                      "os/exec",
+		"provision/internal/checks/capacity":  "net/http",
+		"provision/internal/kubernetes/kube":  "golang.org/x/crypto/ssh",
+		"provision":                           module + "cmd/internal/view",
+		"provision/internal/core/engine":      "github.com/spf13/cobra",
+		"cmd/internal/cli":                    module + "cmd/drover-lab/internal/lab",
+		"cmd/drover-lab/internal/lab":         module + "provision",
+		"cmd/drover":                          "github.com/spf13/cobra",
+		"provision/internal/core/steps/reset": module + "provision/internal/fleet/ssh",
+		"provision/internal/core/resource":    "golang.org/x/crypto/ssh/agent",
+		"provision/operation/upgrade":         module + "provision/operation/apply",
+		"provision/operation/drain/x":         module + "provision/operation/remove/y",
+		"somewhere":                           module + "inventory",
 	} {
 		if len(wrongImports(pkg{ImportPath: module + from, Imports: []string{to}})) == 0 {
 			t.Errorf("%s may import %s", from, to)
 		}
 	}
-	if wrong := wrongImports(pkg{ImportPath: module + "provision/internal/bgp", Imports: []string{"net/netip", module + "inventory/diag"}}); len(wrong) > 0 {
+	if wrong := wrongImports(pkg{ImportPath: module + "provision/internal/bigip/bgp", Imports: []string{"net/netip", module + "inventory/diag"}}); len(wrong) > 0 {
 		t.Errorf("not allowed: %v", wrong)
 	}
 }

@@ -40,7 +40,7 @@ func checkOutput(p pkg, report reporter) {
 	}
 }
 
-const observed = module + "provision/internal/observed"
+const observed = module + "provision/internal/core/observed"
 
 // checkObservation makes package observed the only writer of State and Lookup, so that all
 // decisions of a run rest on the same facts. It does not follow aliases of maps and slices.

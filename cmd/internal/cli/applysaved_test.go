@@ -64,7 +64,7 @@ kube_master "kube-master-1" { address = "192.0.2.11" }
 }
 
 func calicoManifest(t *testing.T) []byte {
-	f, err := os.Open("../../../provision/internal/calico/testdata/calico-v3.30.1.yaml.gz")
+	f, err := os.Open("../../../provision/internal/kubernetes/calico/testdata/calico-v3.30.1.yaml.gz")
 	if err != nil {
 		t.Error(err)
 		return nil

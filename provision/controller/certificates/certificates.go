@@ -13,8 +13,8 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/controller/certificates/renewal"
 	"github.com/droverctl/drover/provision/controller/loop"
-	"github.com/droverctl/drover/provision/internal/local"
-	"github.com/droverctl/drover/provision/internal/lock"
+	"github.com/droverctl/drover/provision/internal/fleet/lock"
+	"github.com/droverctl/drover/provision/internal/machine/local"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 

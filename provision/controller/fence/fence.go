@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/controller/loop"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/local"
+	"github.com/droverctl/drover/provision/internal/machine/local"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 

@@ -17,7 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 
 	"github.com/droverctl/drover/provision/bigiptest"
-	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 )
 
 // thousand is a world of many Services, whose pods have readiness gates. Service i is called si.

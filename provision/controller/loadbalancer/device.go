@@ -11,9 +11,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/droverctl/drover/provision/internal/icontrol"
-	"github.com/droverctl/drover/provision/internal/lbconfig"
-	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/bigip/icontrol"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/droverctl/drover/provision/bigiptest"
-	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 )
 
 // newPod returns a pod whose containers are ready, at its gate.

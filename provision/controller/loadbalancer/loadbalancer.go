@@ -13,8 +13,8 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/droverctl/drover/provision/controller/loop"
-	"github.com/droverctl/drover/provision/internal/lbconfig"
-	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 

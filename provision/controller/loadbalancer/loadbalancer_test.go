@@ -18,7 +18,7 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/droverctl/drover/provision/bigiptest"
-	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 )
 
 func TestQuietUntilRolesAndSecretAppear(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/droverctl/drover/provision/bigiptest"
-	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 )
 
 // These tests are named after what the users of other controllers for BIG-IPs have reported.

@@ -7,7 +7,7 @@ import (
 
 	"k8s.io/client-go/util/workqueue"
 
-	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 )
 
 // queue has the namespaces and names of objects to look at. One object is never worked on twice at a time.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 	"github.com/droverctl/drover/provision/internal/etcd/etcdtest"
-	"github.com/droverctl/drover/provision/internal/kube"
-	"github.com/droverctl/drover/provision/internal/kube/kubetest"
-	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube/kubetest"
 )
 
 // TestWithRealAPIServer shows what a fake cannot: the roles, the admission policy, and that the API takes the patches.

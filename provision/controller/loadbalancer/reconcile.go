@@ -13,8 +13,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/droverctl/drover/provision/internal/icontrol"
-	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/bigip/icontrol"
+	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 	"github.com/droverctl/drover/provision/listing"
 )
 

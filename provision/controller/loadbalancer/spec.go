@@ -10,8 +10,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/droverctl/drover/provision/internal/lbconfig"
-	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 )
 
 // serves reports whether a Service, which may be nil, is to be on the devices.

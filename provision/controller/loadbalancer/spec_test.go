@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/droverctl/drover/provision/internal/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 )
 
 // newNode takes "1", "2 cordoned", "3 unready" or "4 excluded". Node N is node-N at 10.9.0.N.

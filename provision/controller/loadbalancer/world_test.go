@@ -27,8 +27,8 @@ import (
 
 	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/controller/loop"
-	"github.com/droverctl/drover/provision/internal/lbconfig"
-	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 

@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/droverctl/drover/provision/internal/membership"
+	"github.com/droverctl/drover/provision/internal/machine/membership"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/controller/loop"
-	"github.com/droverctl/drover/provision/internal/local"
-	"github.com/droverctl/drover/provision/internal/snapshot"
+	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
+	"github.com/droverctl/drover/provision/internal/machine/local"
 )
 
 // Schedule says when snapshots are taken, and where they go.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/capacity"
+	"github.com/droverctl/drover/provision/internal/checks/capacity"
 )
 
 // This file exposes the capacity checks, which judge whether a cluster is large enough for its workloads, to code

@@ -11,7 +11,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/remove"
 	"github.com/droverctl/drover/provision/plan"

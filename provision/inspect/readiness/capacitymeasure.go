@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/capacity"
-	"github.com/droverctl/drover/provision/internal/measure"
+	"github.com/droverctl/drover/provision/internal/checks/capacity"
+	"github.com/droverctl/drover/provision/internal/checks/measure"
 )
 
 // This file takes the measurements on hosts for the deepest level (tier 2) of the capacity checks.

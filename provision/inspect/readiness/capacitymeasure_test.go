@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/capacity"
-	"github.com/droverctl/drover/provision/internal/measure"
-	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/checks/capacity"
+	"github.com/droverctl/drover/provision/internal/checks/measure"
+	"github.com/droverctl/drover/provision/internal/core/observed"
 )
 
 // What was to be measured and was not is told to the checks: nothing else makes a script

@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/capacity"
-	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/checks/capacity"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 )
 
 // What the cluster knows of its nodes is told: huge pages, and whom it does not hear of.

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/droverctl/drover/provision/internal/bgp"
-	"github.com/droverctl/drover/provision/internal/facts"
-	"github.com/droverctl/drover/provision/internal/preflight"
+	"github.com/droverctl/drover/provision/internal/bigip/bgp"
+	"github.com/droverctl/drover/provision/internal/checks/preflight"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
 )
 
 // markKnownPeers marks the unanswered attempts to reach BGP on a host whose BIRD has the source as a peer already, as

@@ -9,14 +9,14 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/capacity"
+	"github.com/droverctl/drover/provision/internal/checks/capacity"
+	"github.com/droverctl/drover/provision/internal/checks/preflight"
+	"github.com/droverctl/drover/provision/internal/checks/reach"
+	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/fleet"
-	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/internal/ospackage"
+	"github.com/droverctl/drover/provision/internal/machine/ospackage"
+	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/internal/pki"
-	"github.com/droverctl/drover/provision/internal/preflight"
-	"github.com/droverctl/drover/provision/internal/reach"
-	"github.com/droverctl/drover/provision/internal/survey"
 )
 
 // This file gathers facts from all hosts of an inventory (a survey) and runs the preflight checks on them.

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/core/assess"
+	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/fleet"
-	"github.com/droverctl/drover/provision/internal/observed"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/remove"
 	"github.com/droverctl/drover/provision/plan"

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/balancing"
-	"github.com/droverctl/drover/provision/internal/capacity"
-	"github.com/droverctl/drover/provision/internal/cluster"
+	"github.com/droverctl/drover/provision/internal/checks/capacity"
+	"github.com/droverctl/drover/provision/internal/core/balancing"
+	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 )
 
 // This file asks the BIG-IPs that have a services block, from a master as the controller does.

@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/cluster"
-	"github.com/droverctl/drover/provision/internal/facts"
-	"github.com/droverctl/drover/provision/internal/kube"
-	"github.com/droverctl/drover/provision/internal/preflight"
+	"github.com/droverctl/drover/provision/internal/checks/preflight"
+	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/operation/apply"
 )
 

@@ -10,9 +10,9 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/bgp"
-	"github.com/droverctl/drover/provision/internal/cluster"
-	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/bigip/bgp"
+	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
 )
 
 // This file reports the cluster's BGP sessions: between each host's BIRD (Calico's BGP daemon) and the F5 BIG-IP

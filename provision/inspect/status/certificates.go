@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/pki"
-	"github.com/droverctl/drover/provision/internal/resource"
 	"github.com/droverctl/drover/provision/listing"
 )
 

@@ -1,8 +1,8 @@
 package status
 
 import (
-	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/preflight"
+	"github.com/droverctl/drover/provision/internal/checks/preflight"
+	"github.com/droverctl/drover/provision/internal/core/identity"
 )
 
 // copyProblems names the hosts that are copies, and the empty ones that cannot join for the machine-id of a member,

@@ -3,8 +3,8 @@ package status
 import (
 	"context"
 
+	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/resource"
 )
 
 // membersDiffer is the health of an etcd that has no other trouble. EtcdStatus.data has the problem.

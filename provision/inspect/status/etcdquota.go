@@ -3,8 +3,8 @@ package status
 import (
 	"context"
 
+	"github.com/droverctl/drover/provision/internal/core/assess/quota"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/quota"
 )
 
 // etcdQuota returns the problem of an etcd that is full or nearly full, or "". Only then does it ask the API server.

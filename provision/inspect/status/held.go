@@ -3,8 +3,8 @@ package status
 import (
 	"context"
 
-	"github.com/droverctl/drover/provision/internal/evidence"
-	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 )
 
 // isHeld reports whether a node is known to have kube.HoldTaint.

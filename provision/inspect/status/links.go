@@ -11,9 +11,9 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/evidence"
-	"github.com/droverctl/drover/provision/internal/preflight"
-	"github.com/droverctl/drover/provision/internal/reach"
+	"github.com/droverctl/drover/provision/internal/checks/preflight"
+	"github.com/droverctl/drover/provision/internal/checks/reach"
+	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
 )
 
 // link is a connection that a host needs to a master.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/desired"
-	"github.com/droverctl/drover/provision/internal/evidence"
+	"github.com/droverctl/drover/provision/internal/core/desired"
+	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
 	"github.com/droverctl/drover/provision/listing"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/core/assess"
 )
 
 // This file turns a collected Status into the list of problems that `drover status` prints. It avoids reporting the

@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/core/assess"
 	"github.com/droverctl/drover/provision/internal/etcd"
 )
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/droverctl/drover/provision/internal/assess"
-	"github.com/droverctl/drover/provision/internal/evidence"
-	"github.com/droverctl/drover/provision/internal/facts"
-	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/core/assess"
+	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/listing"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/balancing"
-	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/lbconfig"
-	"github.com/droverctl/drover/provision/internal/ltm"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
+	"github.com/droverctl/drover/provision/internal/bigip/ltm"
+	"github.com/droverctl/drover/provision/internal/core/balancing"
+	"github.com/droverctl/drover/provision/internal/core/identity"
 )
 
 // ServicesStatus is what the BIG-IPs have for the cluster's Services of type LoadBalancer.

@@ -13,11 +13,11 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/listener"
-	"github.com/droverctl/drover/provision/internal/lock"
+	"github.com/droverctl/drover/provision/internal/fleet/lock"
+	"github.com/droverctl/drover/provision/internal/fleet/ssh"
+	"github.com/droverctl/drover/provision/internal/machine/listener"
+	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/internal/puppet"
-	"github.com/droverctl/drover/provision/internal/ssh"
-	"github.com/droverctl/drover/provision/internal/survey"
 	"github.com/droverctl/drover/provision/plan/report"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
-	"github.com/droverctl/drover/provision/internal/lock"
-	"github.com/droverctl/drover/provision/internal/ssh"
+	"github.com/droverctl/drover/provision/internal/fleet/lock"
+	"github.com/droverctl/drover/provision/internal/fleet/ssh"
 )
 
 // serve has a new machine answer as a host.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/puppetdb"
-	"github.com/droverctl/drover/provision/internal/ssh"
+	"github.com/droverctl/drover/provision/internal/fleet/ssh"
+	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
 )
 
 // keysLimit is the timeout for fetching SSH host keys from PuppetDB. The connections to all hosts that have a

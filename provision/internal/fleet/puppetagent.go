@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/lock"
+	"github.com/droverctl/drover/provision/internal/fleet/lock"
 	"github.com/droverctl/drover/provision/internal/puppet"
 	"github.com/droverctl/drover/provision/plan/report"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/ssh"
+	"github.com/droverctl/drover/provision/internal/fleet/ssh"
 )
 
 // Suspend closes the SSH connection to a host that will probably not be needed again: an idle connection takes

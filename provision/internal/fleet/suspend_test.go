@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/lock"
+	"github.com/droverctl/drover/provision/internal/fleet/lock"
 )
 
 func TestSuspend(t *testing.T) {

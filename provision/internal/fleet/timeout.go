@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/ssh"
+	"github.com/droverctl/drover/provision/internal/fleet/ssh"
 )
 
 // silenceLimit returns how long a worker may be unresponsive once all other hosts have answered, so that one dead

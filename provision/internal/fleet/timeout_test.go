@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/ssh"
+	"github.com/droverctl/drover/provision/internal/fleet/ssh"
 )
 
 // A silent host is awaited as long as another one may still answer, is a master, or waits for

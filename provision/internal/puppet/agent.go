@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/facts"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
 )
 
 var (

@@ -20,7 +20,7 @@ import (
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/host/hosttest"
-	"github.com/droverctl/drover/provision/internal/process"
+	"github.com/droverctl/drover/provision/internal/machine/local/process"
 )
 
 // machine runs the scripts on this machine, with a simulated or real Puppet and a simulated systemd

@@ -3,7 +3,7 @@ package puppet
 import (
 	"os"
 
-	"github.com/droverctl/drover/provision/internal/process"
+	"github.com/droverctl/drover/provision/internal/machine/local/process"
 )
 
 // Caller identifies this process and its ancestors, to detect that the Puppet agent started drover. Such an

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/plan"
 )
 

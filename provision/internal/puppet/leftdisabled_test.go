@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/facts"
-	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/plan"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/catalog"
+	"github.com/droverctl/drover/provision/internal/puppet/catalog"
 )
 
 // Managed lists the resources that a Puppet agent manages on its host. They come from the agent's cached catalog or,

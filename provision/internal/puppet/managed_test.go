@@ -10,7 +10,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/catalog"
+	"github.com/droverctl/drover/provision/internal/puppet/catalog"
 )
 
 // Parses a catalog as the real Puppet writes it, with the lines in the manifests.

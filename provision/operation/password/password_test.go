@@ -8,10 +8,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/calico"
-	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/kube"
-	"github.com/droverctl/drover/provision/internal/observed"
+	"github.com/droverctl/drover/provision/internal/core/identity"
+	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
 )

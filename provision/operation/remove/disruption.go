@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/removal"
+	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/listing"
 )
 

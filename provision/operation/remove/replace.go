@@ -6,10 +6,10 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/cluster"
-	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/internal/removal"
+	"github.com/droverctl/drover/provision/internal/core/identity"
+	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/core/steps/removal"
+	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 )
 
 // Replacing a kube-node is a removal followed by a join. The previous machine is removed at the address

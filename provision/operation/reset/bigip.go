@@ -7,12 +7,12 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/balancing"
-	"github.com/droverctl/drover/provision/internal/bgp"
-	"github.com/droverctl/drover/provision/internal/desired"
-	"github.com/droverctl/drover/provision/internal/facts"
-	"github.com/droverctl/drover/provision/internal/removal"
-	"github.com/droverctl/drover/provision/internal/resource"
+	"github.com/droverctl/drover/provision/internal/bigip/bgp"
+	"github.com/droverctl/drover/provision/internal/core/balancing"
+	"github.com/droverctl/drover/provision/internal/core/desired"
+	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/core/steps/removal"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/plan"
 )
 

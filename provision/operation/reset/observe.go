@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
-	"github.com/droverctl/drover/provision/internal/desired"
+	"github.com/droverctl/drover/provision/internal/core/desired"
+	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/core/steps/reset"
 	"github.com/droverctl/drover/provision/internal/fleet"
-	"github.com/droverctl/drover/provision/internal/kube"
-	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/internal/reset"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/operation"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/identity"
 )
 
 // This file has the checks that can refuse `drover reset`: workloads that still run on the hosts, and the loss of

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/access"
+	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
+	"github.com/droverctl/drover/provision/internal/kubernetes/access"
 	"github.com/droverctl/drover/provision/internal/pki"
-	"github.com/droverctl/drover/provision/internal/snapshot"
-	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/listing"
 )
 

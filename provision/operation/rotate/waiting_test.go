@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/access"
-	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/internal/kubernetes/access"
+	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
 // The old key stays as long as something needs it, but the old CA never until its end.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/cluster"
-	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/versions"
+	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/core/versions"
+	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/plan"
 )
 

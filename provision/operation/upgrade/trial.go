@@ -12,8 +12,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/versions"
+	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/core/versions"
 	"github.com/droverctl/drover/provision/operation/upgrade/trial"
 	"github.com/droverctl/drover/provision/plan"
 )

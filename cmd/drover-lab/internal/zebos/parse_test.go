@@ -207,7 +207,7 @@ func TestParseExec(t *testing.T) {
 // What drover enters on a BIG-IP is taken, and is shown as drover reads it back: as it was entered.
 func TestWhatDroverEnters(t *testing.T) {
 	for _, name := range []string{"render-ibgp", "render-ebgp", "render-password-shown"} {
-		text, err := os.ReadFile("../../../../provision/internal/bgp/testdata/" + name + ".zebos")
+		text, err := os.ReadFile("../../../../provision/internal/bigip/bgp/testdata/" + name + ".zebos")
 		if err != nil {
 			t.Fatal(err)
 		}

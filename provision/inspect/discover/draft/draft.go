@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/survey"
+	"github.com/droverctl/drover/provision/internal/machine/survey"
 )
 
 // Inputs holds the data for an initial inventory.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/inspect/discover/draft"
-	"github.com/droverctl/drover/provision/internal/survey"
+	"github.com/droverctl/drover/provision/internal/machine/survey"
 )
 
 // hosts are machines with one interface each.

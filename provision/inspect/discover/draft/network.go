@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/droverctl/drover/provision/internal/survey"
+	"github.com/droverctl/drover/provision/internal/machine/survey"
 )
 
 // address is an address of a host on one of its interfaces.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/puppetdb"
+	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
 )
 
 // Change describes how an import from PuppetDB changes a row, which is one host block of the inventory.

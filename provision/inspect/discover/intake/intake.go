@@ -10,7 +10,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/puppetdb"
+	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
 )
 
 // Inputs holds the data for importing hosts from PuppetDB. A row is one host block of the inventory.

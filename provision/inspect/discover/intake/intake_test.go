@@ -16,7 +16,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/inspect/discover/intake"
-	"github.com/droverctl/drover/provision/internal/puppetdb"
+	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
 	"github.com/droverctl/drover/provision/puppetdbtest"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/puppetdb"
+	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
 )
 
 // Note is a message for the operator about a host in an import from PuppetDB, such as why it was skipped.

@@ -13,14 +13,14 @@ import (
 	"filippo.io/age"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/assess"
-	archive "github.com/droverctl/drover/provision/internal/backup"
-	"github.com/droverctl/drover/provision/internal/facts"
-	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/snapshot"
-	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/internal/core/assess"
+	"github.com/droverctl/drover/provision/internal/core/identity"
+	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/core/resource"
+	archive "github.com/droverctl/drover/provision/internal/etcd/backup"
+	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
+	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/operation"
 )
 

@@ -7,11 +7,11 @@ import (
 	"io/fs"
 	"os"
 
-	archive "github.com/droverctl/drover/provision/internal/backup"
-	"github.com/droverctl/drover/provision/internal/local"
-	"github.com/droverctl/drover/provision/internal/membership"
-	"github.com/droverctl/drover/provision/internal/snapshot"
-	"github.com/droverctl/drover/provision/internal/trust"
+	archive "github.com/droverctl/drover/provision/internal/etcd/backup"
+	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
+	"github.com/droverctl/drover/provision/internal/machine/local"
+	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
 // This file has what needs no connection to a host.

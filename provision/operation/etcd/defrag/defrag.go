@@ -8,10 +8,10 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/assess"
+	"github.com/droverctl/drover/provision/internal/core/assess"
+	"github.com/droverctl/drover/provision/internal/core/assess/quota"
+	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/observed"
-	"github.com/droverctl/drover/provision/internal/quota"
 	"github.com/droverctl/drover/provision/operation"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/resource"
-	"github.com/droverctl/drover/provision/internal/snapshot"
+	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/plan"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/droverctl/drover/provision/internal/core/versions"
+	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/pki"
-	"github.com/droverctl/drover/provision/internal/snapshot"
-	"github.com/droverctl/drover/provision/internal/versions"
 	"github.com/droverctl/drover/provision/listing"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/kube"
-	"github.com/droverctl/drover/provision/internal/versions"
+	"github.com/droverctl/drover/provision/internal/core/versions"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/listing"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/kube"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 )
 
 // here runs commands on this machine.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/identity"
-	"github.com/droverctl/drover/provision/internal/trust"
+	"github.com/droverctl/drover/provision/internal/core/identity"
+	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
 //go:embed restore.sh

@@ -1,0 +1,111 @@
+package desired
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
+)
+
+// unneededContainers are init containers of calico-node that drover's clusters do not need. Each starts a
+// large program on every host. upgrade-ipam takes over addresses from the host-local IPAM plugin,
+// and mount-bpffs is for the eBPF data plane.
+var unneededContainers = [...]string{"upgrade-ipam", "mount-bpffs"}
+
+// readinessDelay is the initial delay in seconds of calico-node's readiness probe. Earlier probes would waste
+// CPU, because calico-node is not ready before its first BGP session is up.
+const readinessDelay = 7
+
+// The liveness probe runs twice a minute instead of six times, and still restarts calico-node after
+// a minute. Each probe costs 0.3 s of CPU, which is most of the load of an idle host.
+const (
+	livenessPeriod   = 30 // seconds
+	livenessFailures = 2
+)
+
+// keepRunning adjusts set, the wanted manifest of one of drover's Deployments or DaemonSets, to the live object in
+// the cluster, so that applying it does not restart pods over differences that do not matter.
+func keepRunning(ctx context.Context, api getter, set *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	live, err := api.Get(ctx, kube.Ref{Key: kube.KeyOf(set), Version: set.GroupVersionKind().Version})
+	if err != nil {
+		return set, err
+	}
+	if live != nil {
+		if set, err = sameImages(set, live); err != nil {
+			return nil, err
+		}
+	}
+	if kube.KeyOf(set) == CalicoNode() {
+		return trimCalicoNode(set, live)
+	}
+	return set, nil
+}
+
+// sameImages returns a copy of set that keeps live's image references where the two differ only by an @digest
+// suffix. Such an image is pinned to its digest at the next version change.
+func sameImages(set, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	set = set.DeepCopy()
+	for _, kind := range []string{"initContainers", "containers"} {
+		has := map[any]string{}
+		for _, c := range containers(live, kind) {
+			c, _ := c.(map[string]any)
+			has[c["name"]], _ = c["image"].(string)
+		}
+		wanted := containers(set, kind)
+		for _, c := range wanted {
+			c, _ := c.(map[string]any)
+			image, _ := c["image"].(string)
+			if runs := has[c["name"]]; strings.HasPrefix(image, runs+"@") || strings.HasPrefix(runs, image+"@") {
+				c["image"] = runs
+			}
+		}
+		if len(wanted) == 0 {
+			continue
+		}
+		if err := unstructured.SetNestedSlice(set.Object, wanted, podSpec(kind)...); err != nil {
+			return nil, err
+		}
+	}
+	return set, nil
+}
+
+// trimCalicoNode returns the calico-node DaemonSet without unneededContainers and with less frequent probes. If
+// the live DaemonSet still has those containers, set is returned unchanged, because trimming it would restart
+// Calico on every host.
+func trimCalicoNode(set, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	if live != nil && slices.ContainsFunc(containers(live, "initContainers"), isUnneeded) {
+		return set, nil
+	}
+	lean := set.DeepCopy()
+	steps := slices.DeleteFunc(containers(lean, "initContainers"), isUnneeded)
+	if err := unstructured.SetNestedSlice(lean.Object, steps, podSpec("initContainers")...); err != nil {
+		return nil, err
+	}
+	main := containers(lean, "containers")
+	for _, c := range main {
+		c, _ := c.(map[string]any)
+		if probe, ok := c["readinessProbe"].(map[string]any); ok {
+			probe["initialDelaySeconds"] = int64(readinessDelay)
+		}
+		if probe, ok := c["livenessProbe"].(map[string]any); ok {
+			probe["periodSeconds"], probe["failureThreshold"] = int64(livenessPeriod), int64(livenessFailures)
+		}
+	}
+	return lean, unstructured.SetNestedSlice(lean.Object, main, podSpec("containers")...)
+}
+
+func podSpec(field string) []string { return []string{"spec", "template", "spec", field} }
+
+func containers(set *unstructured.Unstructured, kind string) []any {
+	all, _, _ := unstructured.NestedSlice(set.Object, podSpec(kind)...) // none if the object has another form
+	return all
+}
+
+func isUnneeded(container any) bool {
+	c, _ := container.(map[string]any)
+	name, _ := c["name"].(string)
+	return slices.Contains(unneededContainers[:], name)
+}

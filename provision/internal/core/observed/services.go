@@ -1,0 +1,42 @@
+package observed
+
+import (
+	"context"
+	"net/netip"
+	"sync"
+
+	"github.com/droverctl/drover/provision/internal/machine/facts"
+)
+
+// dnsPort is the port of the cluster's DNS Service, which every cluster has and whose pods run on several hosts.
+const dnsPort = 53
+
+// askServices has each BIG-IP that was probed connect to a service address, as its clients do. The function that it
+// returns waits for them, and adds the outcome to their probes.
+func (c *collector) askServices(ctx context.Context) (record func()) {
+	if !c.want.Health || len(c.Cluster.KubeNodes) == 0 { // only nodes announce service addresses
+		return func() {}
+	}
+	to := netip.AddrPortFrom(c.Cluster.DNSAddress(), dnsPort)
+	found := make([]facts.Connections, len(c.Cluster.BigIPs))
+	var asked sync.WaitGroup
+	for i, f5 := range c.Cluster.BigIPs {
+		if _, probed := c.Probes[f5.Name]; probed {
+			asked.Go(func() {
+				var err error
+				if found[i], err = facts.Connect(ctx, c.Fleet.Reader(f5.Name), to); err != nil {
+					found[i] = facts.Connections{To: to, Err: err}
+				}
+			})
+		}
+	}
+	return func() {
+		asked.Wait()
+		for i, f5 := range c.Cluster.BigIPs {
+			if snap, probed := c.Probes[f5.Name]; probed {
+				snap.Service = found[i]
+				c.Probes[f5.Name] = snap
+			}
+		}
+	}
+}
