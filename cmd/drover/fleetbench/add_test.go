@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // addOne has one more node in the inventory, applies that, and holds drover to it

@@ -11,7 +11,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // A backup needs a cluster, and one master whose etcd works.

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // baselines are the cases of TestBaseline, by the names of their files.

@@ -3,7 +3,7 @@ package fleetbench
 import (
 	"testing"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // untouched runs a command that has to be refused with capacity's exit code before

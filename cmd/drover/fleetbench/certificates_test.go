@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // All leaf certificates that apply makes have the inventory's lifetime, and are not reported as near their end.

@@ -1,4 +1,4 @@
-// Package fleetbench benchmarks the drover binary against many simulated hosts (provision/fleettest) and against
+// Package fleetbench benchmarks the drover binary against many simulated hosts (provision/sim/fleettest) and against
 // real SSH servers. The baseline, called the floor, is a minimal program that connects to the same hosts and
 // runs one command on each.
 //

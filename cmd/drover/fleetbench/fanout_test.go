@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // pushed has drover send releases, and hosts hand them on.

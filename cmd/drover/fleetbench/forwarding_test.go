@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // A new node announces no Service addresses until requests through it reach a pod on another host. Those that a pod

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/fleettest"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // holder is an apply that holds the fleet's lock and has come to a write on a node

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // topClaim is a master's claim of the fleet's lock of the highest epoch.

@@ -3,7 +3,7 @@ package fleetbench
 import (
 	"testing"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // Who gives the name of a machine that was removed, and not reset, to another is told of

@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // said runs a drover, which has to end so, and tells what it said.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // latency is what hosts of a fleet are away.

@@ -3,7 +3,7 @@ package fleetbench
 import (
 	"testing"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // Nodes come, go and are out of service while masters are yet to join, and none of it

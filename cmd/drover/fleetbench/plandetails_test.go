@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // A plan shows changed lines and interruptions. It reads each distinct content once; check reads none.

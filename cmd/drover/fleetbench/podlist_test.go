@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // Removing an unlisted master observes twice, because its scope grows to all hosts. It still reads the workloads once.

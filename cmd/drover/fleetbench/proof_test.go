@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // unanswered has a drover killed that waits for the pod that is to prove a node, and that

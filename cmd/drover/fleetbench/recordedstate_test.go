@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // fact is a line that is true of a host.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // A removal of a host that the inventory does not name any more, killed at any write to

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // A removal of several that does not come to its end tells of each how it is left, and

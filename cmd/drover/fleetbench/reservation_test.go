@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // What a model reserves is what kubelets are told to keep, of each machine's own cores

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/inventory/tiertest"
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 const (

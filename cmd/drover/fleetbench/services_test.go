@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/bigiptest"
-	"github.com/droverctl/drover/provision/fleettest"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // serving returns a cluster with two nodes, and a BIG-IP that has a services block.

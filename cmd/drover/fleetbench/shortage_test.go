@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/provision/fleettest"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // A shortage of each kind is told by the lowest tier that can know it, with its numbers,

@@ -6,8 +6,8 @@ import (
 	"net"
 	"testing"
 
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // A BIG-IP that drops what is not signed is not taken for one that cannot be reached, be it

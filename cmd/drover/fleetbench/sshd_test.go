@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory/tiertest"
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // sshds are real sshds on loopback, each address a host to drover. All of them are

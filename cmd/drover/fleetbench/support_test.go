@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/cmd/internal/redact/redacttest"
-	"github.com/droverctl/drover/provision/fleettest"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // The archive is written in every state, says what it lacks, and has the journals of few hosts.

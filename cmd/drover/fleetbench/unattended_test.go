@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // atWork is a drover as Puppet runs it that has come to the first write on a node, and

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // The canary that a paused upgrade has left cordoned counts as room for the pods of the next node.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/fleettest"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // What the inventory does not write is what the cluster has, whatever versions drover takes

@@ -17,7 +17,7 @@ var layers = []struct {
 	tree string
 	may  []string
 }{
-	{"cmd/drover-lab", []string{"inventory", "examples", "provision/bigiptest"}},
+	{"cmd/drover-lab", []string{"inventory", "examples", "provision/sim/bigiptest"}},
 	{"cmd/drover", []string{"cmd/internal"}},
 	{"cmd/internal", []string{"provision", "inventory"}},
 	{"provision", []string{"manifests", "inventory"}},
@@ -40,8 +40,8 @@ var reserved = []struct {
 	what string
 	by   []string
 }{
-	{"golang.org/x/crypto/ssh", []string{"provision/internal/fleet/ssh", "provision/internal/etcd/backup", "provision/host/hosttest", "provision/fleettest", "cmd/drover-lab"}},
-	{"github.com/pkg/sftp", []string{"provision/internal/fleet/ssh", "provision/host/hosttest", "cmd/drover-lab"}},
+	{"golang.org/x/crypto/ssh", []string{"provision/internal/fleet/ssh", "provision/internal/etcd/backup", "provision/sim/hosttest", "provision/sim/fleettest", "cmd/drover-lab"}},
+	{"github.com/pkg/sftp", []string{"provision/internal/fleet/ssh", "provision/sim/hosttest", "cmd/drover-lab"}},
 	{module + "provision/internal/fleet/ssh", []string{"provision/internal/fleet/ssh", "provision/internal/fleet"}},
 	{"github.com/spf13/cobra", []string{"cmd/internal/cli", "cmd/drover-lab/internal/cli"}},
 	{"github.com/hashicorp/hcl/v2", []string{"inventory"}},

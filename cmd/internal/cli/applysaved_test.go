@@ -17,8 +17,8 @@ import (
 
 	"github.com/droverctl/drover/cmd/internal/cli"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // bare is a cluster that begins: an inventory of one bare machine behind a real

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
-	"github.com/droverctl/drover/provision/puppetdbtest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
+	"github.com/droverctl/drover/provision/sim/puppetdbtest"
 )
 
 // A run's host keys come from PuppetDB where known_hosts has none: by one question, and

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // unplug puts a host of the inventory where nobody answers.

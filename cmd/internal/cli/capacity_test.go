@@ -12,7 +12,7 @@ import (
 	"k8s.io/kube-openapi/pkg/validation/strfmt"
 	"k8s.io/kube-openapi/pkg/validation/validate"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // keepsTo says what a document has that a schema does not allow.

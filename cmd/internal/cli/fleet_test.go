@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // fleet is bare machines behind real SSH servers, with an inventory of them, for

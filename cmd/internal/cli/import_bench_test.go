@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/puppetdbtest"
+	"github.com/droverctl/drover/provision/sim/puppetdbtest"
 )
 
 // The real binary imports 500 hosts over TLS, from nothing to the file.

@@ -15,7 +15,7 @@ import (
 
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/droverctl/drover/provision/fleettest"
+	"github.com/droverctl/drover/provision/sim/fleettest"
 )
 
 // Masters alone are asked, and one that answers is enough.

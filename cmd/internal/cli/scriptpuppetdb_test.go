@@ -10,7 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/droverctl/drover/provision/puppetdbtest"
+	"github.com/droverctl/drover/provision/sim/puppetdbtest"
 )
 
 // scriptPuppetDB is the PuppetDB of a script.

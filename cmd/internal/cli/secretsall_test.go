@@ -13,7 +13,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/internal/redact/redacttest"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // written are the files that an operation brings.

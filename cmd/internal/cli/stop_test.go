@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // limitOfRun is how long a run over a fleet may take where others keep the machine busy.

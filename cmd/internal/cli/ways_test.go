@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // An inventory's own ssh_config is read instead of the user's, as by `ssh -F`; and

@@ -15,7 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/droverctl/drover/inventory/tiertest"
-	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // step is one change in the cluster, and the virtual servers that follow, besides those of others.

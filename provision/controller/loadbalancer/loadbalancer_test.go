@@ -17,8 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	clienttesting "k8s.io/client-go/testing"
 
-	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 func TestQuietUntilRolesAndSecretAppear(t *testing.T) {

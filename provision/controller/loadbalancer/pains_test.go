@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	clienttesting "k8s.io/client-go/testing"
 
-	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // These tests are named after what the users of other controllers for BIG-IPs have reported.

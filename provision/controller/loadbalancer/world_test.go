@@ -25,11 +25,11 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/client-go/tools/record"
 
-	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/controller/loop"
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 	"github.com/droverctl/drover/provision/internal/wait"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 func must[T any](v T, err error) T {

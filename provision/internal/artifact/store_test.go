@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // mirror serves the same text for every path, and counts the requests.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/fleet/lock"
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // serve has a new machine answer as a host.

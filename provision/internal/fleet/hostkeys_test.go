@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/puppetdbtest"
+	"github.com/droverctl/drover/provision/sim/puppetdbtest"
 )
 
 // attesting is a fleet of hosts n0, n1, … whose keys PuppetDB knows.

@@ -19,8 +19,8 @@ import (
 
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/machine/local/process"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // machine runs the scripts on this machine, with a simulated or real Puppet and a simulated systemd

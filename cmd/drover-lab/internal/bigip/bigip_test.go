@@ -12,7 +12,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/traffic"
 	"github.com/droverctl/drover/examples/lab"
-	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 func TestTheExamplesCASignsTheCertificate(t *testing.T) {

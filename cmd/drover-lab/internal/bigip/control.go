@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
-	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // This file has the commands that drover-lab sends to the background process: one for each connection to a Unix

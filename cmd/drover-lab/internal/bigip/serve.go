@@ -11,7 +11,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
-	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // followEvery is how often the process looks which routers are on.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/traffic"
-	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // trafficOf translates a configuration for the data plane. A virtual server with an iRule is disabled, and named in

@@ -18,7 +18,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/traffic"
-	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // unit is one BIG-IP. Its methods need mu held, except watch and ServeHTTP.

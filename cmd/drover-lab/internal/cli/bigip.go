@@ -16,7 +16,7 @@ import (
 	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/lab"
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // This file implements `drover-lab bigip`, which shows and disturbs the load balancing of a lab's BIG-IP.

@@ -17,7 +17,7 @@ import (
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/inspect/discover/intake"
 	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
-	"github.com/droverctl/drover/provision/puppetdbtest"
+	"github.com/droverctl/drover/provision/sim/puppetdbtest"
 )
 
 // key is an ed25519 key as it goes over the wire.

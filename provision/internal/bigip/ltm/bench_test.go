@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/internal/bigip/icontrol"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // bench is a balancer with one device or a pair, and a clock that stands still.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/inventory/tiertest"
-	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/internal/bigip/icontrol"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // draw returns the numbers 1 to n in the soak, else some of them, chosen by the seed.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/internal/bigip/icontrol"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // addOthers gives the device objects of another team and of another cluster, some with addresses that web() has too.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 func (b *bench) save() {

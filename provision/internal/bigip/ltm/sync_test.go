@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory/tiertest"
-	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/internal/bigip/icontrol"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 func TestAllThatAServiceHasReachesTheDevice(t *testing.T) {

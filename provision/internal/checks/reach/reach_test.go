@@ -17,9 +17,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/checks/preflight"
 	"github.com/droverctl/drover/provision/internal/machine/listener"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // network is fake machines that reach each other but where it says otherwise.

@@ -12,12 +12,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 func address(n byte) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, n}) }

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // The cluster is the one whose keys a master holds, and not the one that this run would have

@@ -5,8 +5,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // A host that cannot be read has an error, and no result that could be taken for "nothing there".

@@ -15,11 +15,11 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/artifact/fanout"
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
 	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 func sentArtifact(url, text string) Artifact {

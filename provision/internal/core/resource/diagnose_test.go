@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // The error of a unit that does not start has evidence from its host. If the evidence cannot be

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/plan"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 func (h *upgradedHost) Upload(_ context.Context, name string, content host.Content, _ host.FileMeta) error {

@@ -21,8 +21,8 @@ import (
 
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/etcd/etcdtest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // master runs the real script by one of the shells a host's sh may be, against a real

@@ -10,8 +10,8 @@ import (
 
 	xssh "golang.org/x/crypto/ssh"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // attest says what keys a host has, by a fact of five minutes ago.

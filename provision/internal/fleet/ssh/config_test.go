@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // reach dials a host of which the inventory knows only name and address.

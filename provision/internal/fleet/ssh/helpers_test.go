@@ -16,8 +16,8 @@ import (
 
 	"github.com/droverctl/drover/inventory/tiertest"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 const sudoPassword = "sudo-s3cret"

@@ -11,8 +11,8 @@ import (
 
 	xssh "golang.org/x/crypto/ssh"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // asker answers questions for passphrases.

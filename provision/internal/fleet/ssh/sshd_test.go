@@ -19,7 +19,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // realHost is OpenSSH's sshd and the real sudo in a throw-away copy of this machine's

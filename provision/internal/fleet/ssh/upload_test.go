@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // zeros is a file of zeros of any size.

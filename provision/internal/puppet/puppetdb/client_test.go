@@ -15,7 +15,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
-	"github.com/droverctl/drover/provision/puppetdbtest"
+	"github.com/droverctl/drover/provision/sim/puppetdbtest"
 )
 
 // ed25519 is a key as it goes over the wire.

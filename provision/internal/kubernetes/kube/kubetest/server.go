@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/etcd/etcdtest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // Server is a kube-apiserver with its etcd.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // The simulated Puppet agent consists of its lock files and its cached catalog. When drover disables the

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // probed is a simulated host that is only looked at.

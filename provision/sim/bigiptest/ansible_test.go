@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory/tiertest"
-	"github.com/droverctl/drover/provision/bigiptest"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // playbooks serves a device, and returns a function that runs a playbook against it and returns

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // End returns the state of all hosts and API objects as text, for comparing the results of runs. It

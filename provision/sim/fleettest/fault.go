@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // This file lets tests save and restore a simulated fleet, and inject faults into its Kubernetes API.

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/droverctl/drover/provision/bigiptest"
 	"github.com/droverctl/drover/provision/internal/bigip/icontrol"
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 	"github.com/droverctl/drover/provision/internal/bigip/ltm"
+	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 
 // Services is the management API of a BIG-IP with a services block. No controller runs: Serve does its work.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // etcds simulates the membership of an etcd cluster, and its size. It stores no data, so a learner has caught up

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // Firewall is the state of a simulated host's firewall. The zero value is well.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // CopyDisk boots the host from a copy of another's disk, with its machine-id. Its units wait for the other's address.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // surveyed simulates the survey script, which gathers facts about a host's OS, hardware and disks for the preflight

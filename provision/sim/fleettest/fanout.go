@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/host/hosttest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // copies simulates a host's part in fan-out, where hosts download release files from each other. It tracks the

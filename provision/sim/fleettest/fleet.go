@@ -23,8 +23,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/droverctl/drover/provision/host/hosttest"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico/calicotest"
+	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // Config describes a fleet.
