@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip/imish"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/cli"
-	"github.com/droverctl/drover/cmd/drover-lab/internal/imish"
 )
 
 func main() {

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/machine/cgroup"
 	"github.com/droverctl/drover/inventory/tiertest"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
 	"github.com/droverctl/drover/cmd/drover-lab/labkit"
 )

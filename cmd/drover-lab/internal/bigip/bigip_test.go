@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/traffic"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip/traffic"
 	"github.com/droverctl/drover/examples/lab"
 	"github.com/droverctl/drover/provision/sim/bigiptest"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/traffic"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip/traffic"
 	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 

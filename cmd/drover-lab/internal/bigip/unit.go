@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip/traffic"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
-	"github.com/droverctl/drover/cmd/drover-lab/internal/traffic"
 	"github.com/droverctl/drover/provision/sim/bigiptest"
 )
 

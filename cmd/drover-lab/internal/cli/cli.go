@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/lab"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/lockfile"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
 	"github.com/droverctl/drover/inventory/diag"
 )

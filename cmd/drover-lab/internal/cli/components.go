@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components"
 )
 
 // This file implements `drover-lab components`, which builds and lists the binaries and images that a lab's

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/lab"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 	"github.com/droverctl/drover/inventory"
 )

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip"
-	"github.com/droverctl/drover/cmd/drover-lab/internal/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/lockfile"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/machine/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/lockfile"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/machine/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/image"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/machine/image"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )

@@ -16,10 +16,10 @@ import (
 	"github.com/google/renameio/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
-	"github.com/droverctl/drover/cmd/drover-lab/internal/image"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/machine/image"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"

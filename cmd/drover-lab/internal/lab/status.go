@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/machine/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )

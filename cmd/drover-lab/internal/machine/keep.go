@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/cgroup"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/machine/cgroup"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components"
 )
 
 // files is the HTTP handler of a lab's mirror. It serves release files, such as the kubelet binary, under their

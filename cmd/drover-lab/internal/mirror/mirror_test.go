@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components"
 )
 
 func get(t *testing.T, h http.Handler, method, target string, header ...string) (int, string, http.Header) {

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/droverctl/drover/cmd/drover-lab/internal/components"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components"
 )
 
 // images is the read-only container registry that a lab's machines pull from. It serves OCI layouts on disk.
