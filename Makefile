@@ -75,7 +75,7 @@ test-lab: components ## the lab tests of make ci, or those that match RUN=… (r
 GOROUTINES := --include='*.go' --exclude='*_test.go' '^[[:space:]]*go [a-z]|\.(Go|AfterFunc)\>|"sync(/atomic)?"'
 test-race: components ## the race detector: packages with goroutines or locks, and the whole binary on simulated fleets (root)
 	CGO_ENABLED=1 GOGC=400 $(GO) build -race -ldflags '-s -w' -o bin/race/ ./cmd/drover
-	GORACE='halt_on_error=1 atexit_sleep_ms=0' DROVER='$(CURDIR)/bin/race/drover' $(TEST) -run '^TestBaseline$$' ./cmd/drover/fleetbench
+	GORACE='halt_on_error=1 atexit_sleep_ms=0' DROVER='$(CURDIR)/bin/race/drover' $(TEST) -run '^TestBaseline$$' ./cmd/drover/simtest
 	CGO_ENABLED=1 DROVER_REAL=1 $(BINARIES) $(TEST) -race -skip '^TestRealScheduler$$' $(call packages,$(GOROUTINES))
 
 part:

@@ -12,8 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
@@ -31,11 +31,11 @@ func TestControllerWithoutABinary(t *testing.T) {
 	}
 	c.Capacity = inventory.Capacity{} // no reservations, which need the hosts' hardware
 	masters := inventory.Names(c.KubeMasters)
-	probes := map[string]facts.Snapshot{}
+	probes := map[string]probe.Snapshot{}
 	for i, version := range []string{"v1.1.0", "v1.2.0"} {
-		probes[masters[i]] = facts.Snapshot{
+		probes[masters[i]] = probe.Snapshot{
 			Texts: map[string]string{membership.Path: membership.New(c, "uid", masters[i]).Text()},
-			Files: map[string]facts.File{"/opt/drover/drover-controller/current": {Link: version}},
+			Files: map[string]probe.File{"/opt/drover/drover-controller/current": {Link: version}},
 		}
 	}
 	w := client.rendering(assess.Result{Cluster: c, Scope: observed.Whole(c), State: &observed.State{Probes: probes, Access: &cluster.Client{Bundle: keys}}})

@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/kubernetes/access"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
@@ -117,13 +117,13 @@ const othersLimit = 2 * time.Second
 
 // probeMasters reads from each master, over SSH, which cluster it belongs to. It returns the answers and the errors
 // of the unreachable masters.
-func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snapshot, map[string]error) {
+func probeMasters(ctx context.Context, s observed.Source) (map[string]probe.Snapshot, map[string]error) {
 	probing, enough := context.WithCancel(ctx)
 	defer enough()
 	var mu sync.Mutex
-	seen := map[string]facts.Snapshot{}
+	seen := map[string]probe.Snapshot{}
 	unreachable := s.Fleet.ConnectAll(probing, s.Cluster.KubeMasters, func(ctx context.Context, h fleet.Reader) error {
-		snap, err := facts.Probe(ctx, h, identity.Scope())
+		snap, err := probe.Probe(ctx, h, identity.Scope())
 		if err != nil {
 			return err
 		}
@@ -131,7 +131,7 @@ func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snap
 			return err
 		}
 		// This master alone shows that the cluster exists, so stop waiting for the others soon.
-		if v, err := identity.Of(s.Cluster, map[string]facts.Snapshot{h.Name(): snap}); err == nil && v.Phase == identity.Existing {
+		if v, err := identity.Of(s.Cluster, map[string]probe.Snapshot{h.Name(): snap}); err == nil && v.Phase == identity.Existing {
 			time.AfterFunc(othersLimit, enough)
 		}
 		mu.Lock()
@@ -143,7 +143,7 @@ func probeMasters(ctx context.Context, s observed.Source) (map[string]facts.Snap
 }
 
 // findCAHolder returns the name of a master that answered and holds the cluster's CA keys.
-func findCAHolder(ctx context.Context, c *inventory.Cluster, seen map[string]facts.Snapshot, unreachable map[string]error) (holder string, err error) {
+func findCAHolder(ctx context.Context, c *inventory.Cluster, seen map[string]probe.Snapshot, unreachable map[string]error) (holder string, err error) {
 	var tried, silent []string
 	for _, m := range c.KubeMasters {
 		tried = append(tried, fmt.Sprintf("%s (%s)", m.Name, m.Address))

@@ -15,16 +15,16 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/versions"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
 // reads returns what the probe of each host must read for the resources that will be rendered for it.
-func (c *Client) reads(scope observed.Selection) (func(name string) facts.Scope, error) {
+func (c *Client) reads(scope observed.Selection) (func(name string) probe.Scope, error) {
 	node, nodeErr := desired.Reads(c.cluster, inventory.RoleNode, c.options.Verify)
 	master, masterErr := desired.Reads(c.cluster, inventory.RoleMaster, c.options.Verify)
 	balancer, masters := desired.BalancerReads(c.cluster), inventory.Names(c.cluster.KubeMasters)
-	return func(name string) facts.Scope {
+	return func(name string) probe.Scope {
 		switch {
 		case scope.Leaves(name):
 		case scope.Targets[name] && slices.Contains(masters, name):
@@ -34,7 +34,7 @@ func (c *Client) reads(scope observed.Selection) (func(name string) facts.Scope,
 		case len(scope.Targets) == 0 && len(scope.Leaving) > 0: // a removal changes only the load balancers of the others
 			return balancer
 		}
-		return facts.Scope{}
+		return probe.Scope{}
 	}, cmp.Or(nodeErr, masterErr)
 }
 
@@ -42,12 +42,12 @@ func (c *Client) reads(scope observed.Selection) (func(name string) facts.Scope,
 type rendering struct {
 	assess.Result
 	client  *Client
-	members map[string]facts.Snapshot // the probes of the hosts that have joined the cluster
+	members map[string]probe.Snapshot // the probes of the hosts that have joined the cluster
 }
 
 func (c *Client) rendering(found assess.Result) *rendering {
 	members := maps.Clone(found.State.Probes)
-	maps.DeleteFunc(members, func(_ string, probe facts.Snapshot) bool { return !versions.IsMember(found.Cluster, probe) })
+	maps.DeleteFunc(members, func(_ string, probe probe.Snapshot) bool { return !versions.IsMember(found.Cluster, probe) })
 	return &rendering{Result: found, client: c, members: members}
 }
 

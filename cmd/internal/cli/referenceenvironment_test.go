@@ -76,7 +76,7 @@ func variablesRead(t *testing.T) []string {
 			switch {
 			case err != nil:
 				return err
-			case d.IsDir() && (strings.HasSuffix(path, "test") || d.Name() == "fleetbench"):
+			case d.IsDir() && strings.HasSuffix(path, "test"):
 				return filepath.SkipDir
 			case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 				return nil

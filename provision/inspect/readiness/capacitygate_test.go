@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/apply"
@@ -51,13 +51,13 @@ func gated(nodes, members int, change func(*inventory.Cluster), o operation.Oper
 	s := checkerOf(c, o)
 	s.State.Phase = identity.New
 	seen := map[string]Facts{}
-	s.State.Probes = map[string]facts.Snapshot{}
+	s.State.Probes = map[string]probe.Snapshot{}
 	for i, name := range names {
 		if i < members {
 			s.State.Phase = identity.Existing
 			s.State.Members = append(s.State.Members, cluster.Machine{Name: name})
 		}
-		s.State.Probes[name] = facts.Snapshot{CPUs: 4, Memory: 16 << 30}
+		s.State.Probes[name] = probe.Snapshot{CPUs: 4, Memory: 16 << 30}
 		seen[name] = Facts{CPUs: 4, Memory: 16 << 30}
 	}
 	s.pods = func(context.Context) observed.Pods { return observed.Pods{Err: cluster.ErrNoCluster} } // it does not answer

@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/checks/preflight"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // markKnownPeers marks the unanswered attempts to reach BGP on a host whose BIRD has the source as a peer already, as
@@ -22,7 +22,7 @@ func (s surveyor) markKnownPeers(ctx context.Context, attempts []preflight.Attem
 	}
 	// If BIRD cannot be asked, the attempts count as failed.
 	s.Fleet.Each(slices.Collect(maps.Keys(unanswered)), func(_ int, name string) error {
-		text, err := facts.BIRD(ctx, s.Fleet.Reader(name))
+		text, err := probe.BIRD(ctx, s.Fleet.Reader(name))
 		if err != nil {
 			return err
 		}

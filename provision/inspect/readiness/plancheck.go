@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/operation"
@@ -108,7 +108,7 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 		_, peers := k.State.API.Peers[f5.Name]
 		// A BIG-IP that has the cluster's peer-group is not new, even if its BGPPeer was deleted.
 		known := k.State.Phase == identity.Existing &&
-			strings.Contains(k.State.Probes[f5.Name].Texts[facts.RunningConfig], "neighbor "+bgp.New(k.Cluster, f5).Group()+" peer-group\n")
+			strings.Contains(k.State.Probes[f5.Name].Texts[probe.RunningConfig], "neighbor "+bgp.New(k.Cluster, f5).Group()+" peer-group\n")
 		if !peers && !known && k.State.API.PeersErr == nil && len(k.Scope.Targets) > 0 {
 			in.NewBigIPs = append(in.NewBigIPs, f5.Name)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // This file reports the cluster's BGP sessions: between each host's BIRD (Calico's BGP daemon) and the F5 BIG-IP
@@ -173,7 +173,7 @@ func (o *Observation) queryBIRDs(ctx context.Context) map[string]birdAnswer {
 	}
 	o.Source.Fleet.Each(reached, func(_ int, name string) error {
 		var b birdAnswer
-		text, err := facts.BIRD(ctx, o.Source.Fleet.Reader(name))
+		text, err := probe.BIRD(ctx, o.Source.Fleet.Reader(name))
 		if err == nil {
 			b.sessions, err = bgp.ParseBIRD(text)
 		}
@@ -231,11 +231,11 @@ func (o *Observation) bigIPSessions(ctx context.Context, b inventory.BigIP) ([]b
 	if !seen {
 		return nil, nil, o.Unreachable[b.Name]
 	}
-	sessions, err := bgp.ParseNeighbors(snap.Texts[facts.Neighbors])
+	sessions, err := bgp.ParseNeighbors(snap.Texts[probe.Neighbors])
 	if err != nil {
 		return nil, nil, err
 	}
-	routes, err := bgp.ParseRoutes(snap.Texts[facts.Routes])
+	routes, err := bgp.ParseRoutes(snap.Texts[probe.Routes])
 	if err != nil {
 		return nil, nil, err
 	}

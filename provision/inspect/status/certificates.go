@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/listing"
 )
@@ -47,7 +47,7 @@ func (o *Observation) kubeletCertificates(hostname string) (out []Expiry) {
 		trusted = o.State.Access.Bundle.Issuers(pki.ClusterCA)
 	}
 	for _, f := range pki.KubeletFiles() {
-		if snap.Scope == nil || !snap.Scope.Covers(facts.Scope{Paths: []string{f.Path}}) {
+		if snap.Scope == nil || !snap.Scope.Covers(probe.Scope{Paths: []string{f.Path}}) {
 			continue
 		}
 		end, flaw := pki.JudgeKubelet(snap.Texts[f.Path], hostname, trusted, o.Source.Now())

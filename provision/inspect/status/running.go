@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/assess"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -24,7 +24,7 @@ func (o *Observation) runningProblems() (ps problems) {
 		}
 	}
 	for _, h := range o.Cluster.Hosts() {
-		if o.State.Probes[h.Name].Running.Calico == facts.RulesMissing {
+		if o.State.Probes[h.Name].Running.Calico == probe.RulesMissing {
 			flaws.add(h.Name, "Calico's rules are gone from the kernel")
 		}
 	}

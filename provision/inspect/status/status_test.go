@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -198,8 +198,8 @@ func TestStatusOfWhatWasNotTold(t *testing.T) {
 	cert := pki.Certificate{Name: "kube-proxy", Cert: pki.File{Path: "/etc/kubernetes/pki/kube-proxy.crt"}}
 	s := &Observation{
 		Wanted: resource.Set{Resources: []resource.Resource{resource.Unit{Host: "n", Name: "kubelet.service"}, resource.Unit{Host: "n", Name: "kube-proxy.service"}, resource.Certificate{Host: "n", Cert: cert}}},
-		Result: assess.Result{State: &observed.State{Probes: map[string]facts.Snapshot{"n": {
-			Units: map[string]facts.Unit{"kube-proxy.service": {Load: "not-found"}}, Files: map[string]facts.File{cert.Cert.Path: {Size: 9}},
+		Result: assess.Result{State: &observed.State{Probes: map[string]probe.Snapshot{"n": {
+			Units: map[string]probe.Unit{"kube-proxy.service": {Load: "not-found"}}, Files: map[string]probe.File{cert.Cert.Path: {Size: 9}},
 		}}}},
 	}
 	if d := cmp.Diff([]Component{{Name: "kube-proxy", Unit: "kube-proxy.service", State: "absent"}, {Name: "kubelet", Unit: "kubelet.service", State: "unknown"}}, s.components("n")); d != "" {
@@ -214,11 +214,11 @@ func TestStatusOfWhatWasNotTold(t *testing.T) {
 // has lost what it had.
 func TestUnstartedUnits(t *testing.T) {
 	const kubelet, proxy = "kubelet.service", "kube-proxy.service"
-	type units = map[string]facts.Unit
+	type units = map[string]probe.Unit
 	type nodes = map[string]kube.NodeState
-	absent := facts.Unit{Load: "not-found", Active: "inactive"}
-	disabled := facts.Unit{Load: "loaded", Active: "inactive", Enabled: "disabled"}
-	enabled := facts.Unit{Load: "loaded", Active: "inactive", Enabled: "enabled"}
+	absent := probe.Unit{Load: "not-found", Active: "inactive"}
+	disabled := probe.Unit{Load: "loaded", Active: "inactive", Enabled: "disabled"}
+	enabled := probe.Unit{Load: "loaded", Active: "inactive", Enabled: "enabled"}
 	for name, test := range map[string]struct {
 		units   units
 		started string // of which there is a record
@@ -236,10 +236,10 @@ func TestUnstartedUnits(t *testing.T) {
 		"its kubelet has reported":    {units: units{kubelet: absent, proxy: absent}, nodes: nodes{"n": {Kubelet: "v1"}}},
 		"its kubelet may have joined": {units: units{kubelet: absent, proxy: absent}, err: errors.New("no answer")},
 	} {
-		snap := facts.Snapshot{Units: test.units, Files: map[string]facts.File{resource.StartedDir + "/" + test.started + ".drover": {}}}
+		snap := probe.Snapshot{Units: test.units, Files: map[string]probe.File{resource.StartedDir + "/" + test.started + ".drover": {}}}
 		s := &Observation{
 			Wanted: resource.Set{}.With(resource.Unit{Host: "n", Name: kubelet}, resource.Unit{Host: "n", Name: proxy}),
-			Result: assess.Result{State: &observed.State{Probes: map[string]facts.Snapshot{"n": snap}}},
+			Result: assess.Result{State: &observed.State{Probes: map[string]probe.Snapshot{"n": snap}}},
 		}
 		if d := cmp.Diff(test.want, s.hostStatus(inventory.Host{Name: "n"}, test.nodes, test.err).unstarted()); d != "" {
 			t.Errorf("%s (-want +got):\n%s", name, d)

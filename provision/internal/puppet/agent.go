@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 var (
@@ -44,16 +44,16 @@ func installOf(program string) install {
 
 // Scope returns what the initial scan of a host reads about Puppet: whether it is installed, and the file
 // at NotePath, which records that drover may have disabled the agent.
-func Scope() facts.Scope {
+func Scope() probe.Scope {
 	paths := []string{NotePath}
 	for _, i := range installs {
 		paths = append(paths, i.program)
 	}
-	return facts.Scope{Paths: paths}
+	return probe.Scope{Paths: paths}
 }
 
 // Program returns the path of the host's Puppet, or "" if it is not installed.
-func Program(snap facts.Snapshot) string {
+func Program(snap probe.Snapshot) string {
 	for _, i := range installs {
 		if _, there := snap.Files[i.program]; there {
 			return i.program

@@ -8,7 +8,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -17,18 +17,18 @@ import (
 func TestANoteThatCannotBeRead(t *testing.T) {
 	m := newMachine(t, t.TempDir(), played)
 	step := LeftDisabled("node", func() string { return "" })
-	look := func(s facts.Snapshot) plan.State {
+	look := func(s probe.Snapshot) plan.State {
 		t.Helper()
-		have, err := step.ReadState(t.Context(), resource.Observation{Hosts: map[string]facts.Snapshot{"node": s}})
+		have, err := step.ReadState(t.Context(), resource.Observation{Hosts: map[string]probe.Snapshot{"node": s}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return have
 	}
-	if have := look(facts.Snapshot{}); !have.Equal(step.Want) {
+	if have := look(probe.Snapshot{}); !have.Equal(step.Want) {
 		t.Errorf("without a note: %v", have)
 	}
-	if have := look(facts.Snapshot{Files: map[string]facts.File{NotePath: {Size: 9}}}); !strings.Contains(have["agent"], "cannot be read") {
+	if have := look(probe.Snapshot{Files: map[string]probe.File{NotePath: {Size: 9}}}); !strings.Contains(have["agent"], "cannot be read") {
 		t.Errorf("with one that was not read: %v", have)
 	}
 

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/desired"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -60,7 +60,7 @@ func (r *resetting) forgetNeighbors(needs []plan.ID) {
 		}
 		peering := bgp.New(r.in.Cluster, f5)
 		peering.UID = r.in.Observed.UID
-		if _, err := bgp.Removal(r.in.Observed.Probes[f5.Name].Texts[facts.RunningConfig], peering); err != nil {
+		if _, err := bgp.Removal(r.in.Observed.Probes[f5.Name].Texts[probe.RunningConfig], peering); err != nil {
 			r.p.Warnings = append(r.p.Warnings, err.Error()) // the configuration may belong to another cluster
 			continue
 		}
@@ -74,7 +74,7 @@ func neighborsRemoved(peering bgp.Peering, f5 string, needs []plan.ID) resource.
 	return resource.Step{
 		ID: desired.NeighborsID(f5), Needs: needs, Want: nil,
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
-			lines, err := bgp.Removal(seen.Hosts[f5].Texts[facts.RunningConfig], peering)
+			lines, err := bgp.Removal(seen.Hosts[f5].Texts[probe.RunningConfig], peering)
 			if err != nil || len(lines) == 0 {
 				return nil, err
 			}

@@ -15,8 +15,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/steps/reset"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -37,7 +37,7 @@ func observation() world {
 	c := &inventory.Cluster{Name: "c", PodCIDR: netip.MustParsePrefix("10.100.0.0/16"), ServiceCIDR: netip.MustParsePrefix("10.101.0.0/16")}
 	state := &observed.State{
 		Result: identity.Result{Phase: identity.Existing, CAHolder: "m1"},
-		Probes: map[string]facts.Snapshot{},
+		Probes: map[string]probe.Snapshot{},
 	}
 	found := map[string]made{}
 	for i, name := range []string{"m1", "m2", "m3", "n1", "n2"} {
@@ -52,11 +52,11 @@ func observation() world {
 			c.KubeNodes = append(c.KubeNodes, h)
 		}
 		found[name] = made{Traces: []reset.Trace{{Kind: "unit", Name: "u"}, {Kind: "lock", Name: "l"}}}
-		state.Probes[name] = facts.Snapshot{MachineID: "of-" + name}
+		state.Probes[name] = probe.Snapshot{MachineID: "of-" + name}
 		state.API.Nodes = append(state.API.Nodes, kube.NodeState{Name: name, Machine: "of-" + name})
 	}
 	c.BigIPs = []inventory.BigIP{{Name: "f5-a", Manage: inventory.ManageSSH, ASNumber: 64512}, {Name: "f5-b", Manage: inventory.ManageManual}}
-	state.Probes["f5-a"] = facts.Snapshot{Texts: map[string]string{facts.RunningConfig: "router bgp 64512\n neighbor c peer-group\n!\n"}}
+	state.Probes["f5-a"] = probe.Snapshot{Texts: map[string]string{probe.RunningConfig: "router bgp 64512\n neighbor c peer-group\n!\n"}}
 	return world{operation.Input{Cluster: c, Observed: state, Unreachable: map[string]error{}}, planner{made: found}}
 }
 
@@ -118,7 +118,7 @@ func TestOrder(t *testing.T) {
 		"a node that an earlier run has wiped": {[]string{"n1"}, func(in *world) { in.made["n1"] = made{} },
 			[]string{"n1/reset:drover", "cluster/node:n1 < n1/reset:drover"}},
 		"an empty machine in a node's place": {[]string{"n1"}, func(in *world) {
-			in.made["n1"], in.Observed.Probes["n1"] = made{}, facts.Snapshot{MachineID: "another"}
+			in.made["n1"], in.Observed.Probes["n1"] = made{}, probe.Snapshot{MachineID: "another"}
 		}, []string{"n1/reset:drover"}},
 		"a master after a node": {[]string{"m2", "n1"}, nil, slices.Concat(
 			[]string{"n1/reset:drover", "cluster/node:n1 < n1/reset:drover"}, one("m2", "2", "cluster/node:n1"))},
@@ -131,7 +131,7 @@ func TestOrder(t *testing.T) {
 		"a master that is no member": {[]string{"m2"}, func(in *world) { in.Observed.Etcd.Members = nil },
 			[]string{"m2/reset:drover", "cluster/node:m2 < m2/reset:drover"}},
 		"another cluster's BIG-IP": {nil, func(in *world) {
-			in.Observed.Probes["f5-a"].Texts[facts.RunningConfig] = "router bgp 64512\n neighbor c peer-group\n neighbor 192.0.2.9 peer-group c\n!\n"
+			in.Observed.Probes["f5-a"].Texts[probe.RunningConfig] = "router bgp 64512\n neighbor c peer-group\n neighbor 192.0.2.9 peer-group c\n!\n"
 			in.Cluster.KubeNodes, in.Cluster.KubeMasters = nil, in.Cluster.KubeMasters[:1]
 		}, []string{"m1/reset:drover"}},
 	} {
@@ -202,7 +202,7 @@ func TestRefusals(t *testing.T) {
 			"not reset: whether etcd would keep its quorum without m1 is not known: " + lost.Error()},
 		"what is there could not be looked": {nil, func(in *world) { in.made["n1"] = made{Err: lost} }, lost.Error()},
 		"a host of another cluster": {nil, func(in *world) {
-			in.Observed.Probes["n1"] = facts.Snapshot{Texts: map[string]string{membership.Path: membership.Note{Cluster: "other"}.Text()}}
+			in.Observed.Probes["n1"] = probe.Snapshot{Texts: map[string]string{membership.Path: membership.Note{Cluster: "other"}.Text()}}
 		}, `n1 belongs to the cluster "other", not to "c"`},
 	} {
 		in := observation()

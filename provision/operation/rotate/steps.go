@@ -19,7 +19,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/kubernetes/access"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -235,7 +235,7 @@ func (s *stage) planAdvance() {
 	var next *trust.Bundle // made by the first step
 	for _, m := range s.in.Cluster.KubeMasters {
 		s.then(resource.Step{
-			ID: stageID(m.Name), Want: state(s.Kind.Next(s.at)), Reads: facts.Scope{Paths: []string{trust.Seal().Path}},
+			ID: stageID(m.Name), Want: state(s.Kind.Next(s.at)), Reads: probe.Scope{Paths: []string{trust.Seal().Path}},
 			ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 				all, _ := trust.ParseRotations(seen.Hosts[m.Name].Texts[trust.Seal().Path]) // a damaged seal is replaced before this step
 				return state(all.Of(s.Kind)), nil

@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -55,7 +55,7 @@ func (u *upgrading) explain() {
 
 // backup names the snapshot from before the last upgrade, and the commands that restore it.
 func (u *upgrading) backup() string {
-	var masters []facts.Snapshot
+	var masters []probe.Snapshot
 	for _, m := range u.in.Cluster.KubeMasters {
 		masters = append(masters, u.in.Observed.Probes[m.Name])
 	}

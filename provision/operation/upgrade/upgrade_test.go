@@ -18,8 +18,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico/calicotest"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
@@ -38,10 +38,10 @@ func input(t *testing.T) operation.Input {
 		t.Fatal(err)
 	}
 	in := operation.Input{Cluster: c, Unreachable: map[string]error{}, Observed: &observed.State{
-		Result: identity.Result{Phase: identity.Existing}, Probes: map[string]facts.Snapshot{},
+		Result: identity.Result{Phase: identity.Existing}, Probes: map[string]probe.Snapshot{},
 	}}
 	for _, h := range c.Hosts() {
-		in.Observed.Probes[h.Name] = facts.Snapshot{Texts: map[string]string{membership.Path: "cluster=" + c.Name}, Files: map[string]facts.File{}}
+		in.Observed.Probes[h.Name] = probe.Snapshot{Texts: map[string]string{membership.Path: "cluster=" + c.Name}, Files: map[string]probe.File{}}
 		in.Observed.API.Nodes = append(in.Observed.API.Nodes, kube.NodeState{Name: h.Name})
 	}
 	for _, m := range c.KubeMasters {
@@ -140,7 +140,7 @@ func TestOrder(t *testing.T) {
 // Hosts on which an interrupted upgrade has to end come first, and nodes that are not Ready last.
 func TestOrderOfHosts(t *testing.T) {
 	in := input(t)
-	in.Observed.Probes["kube-node-2"].Files["/opt/drover/kubelet/previous"] = facts.File{Link: "0.0.0"}
+	in.Observed.Probes["kube-node-2"].Files["/opt/drover/kubelet/previous"] = probe.File{Link: "0.0.0"}
 	for i, node := range in.Observed.API.Nodes {
 		if node.Name != "kube-node-1" {
 			in.Observed.API.Nodes[i].Trouble = map[string]string{"kube-node-2": "is not Ready: broken", "kube-master-2": "is not Ready: sick"}[node.Name]
@@ -198,7 +198,7 @@ func TestRefused(t *testing.T) {
 		"etcd cannot be asked": {func(in operation.Input) { in.Observed.Etcd.Disputed = silent }, "no route to host"},
 		"a member is to go on": {func(in operation.Input) {
 			stop(in)
-			in.Observed.Probes["kube-master-3"].Files["/opt/drover/etcd/previous"] = facts.File{}
+			in.Observed.Probes["kube-master-3"].Files["/opt/drover/etcd/previous"] = probe.File{}
 		}, ""},
 	} {
 		in := input(t)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
@@ -28,10 +28,10 @@ func (p *probed) Probe(_ context.Context, c host.Cmd) (host.Result, error) {
 
 // A simulated host answers each section of a look once, whatever else is asked with it.
 func TestALookIsAnsweredOnce(t *testing.T) {
-	scope := facts.Scope{Paths: []string{"/etc/x"}, Units: []string{"a.service"}, Commands: []string{"sh"}}
+	scope := probe.Scope{Paths: []string{"/etc/x"}, Units: []string{"a.service"}, Commands: []string{"sh"}}
 	for name, before := range map[string]host.Code{"alone": "", "with a question before": host.Header("trust", [2]string{"files", "asked-before"})} {
 		var p probed
-		snap, printed, err := facts.ProbeAfter(t.Context(), &p, scope, before)
+		snap, printed, err := probe.ProbeAfter(t.Context(), &p, scope, before)
 		if err != nil || snap.Hostname != "n" || !snap.Commands["sh"] {
 			t.Errorf("%s: %v, %+v", name, err, snap)
 		}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // unreachableCheck is the preflight check whose waiver for a BIG-IP accepts that it cannot reach the cluster's DNS.
@@ -15,7 +15,7 @@ const unreachableCheck = "port-unreachable"
 // a BIG-IP that could not try.
 func (a *assessor) bigIPFaults() (faults []string) {
 	for _, f5 := range a.Cluster.BigIPs {
-		for _, n := range bgp.ShutDown(a.State.Probes[f5.Name].Texts[facts.RunningConfig], a.Kept.Peering(a.Cluster, f5)) {
+		for _, n := range bgp.ShutDown(a.State.Probes[f5.Name].Texts[probe.RunningConfig], a.Kept.Peering(a.Cluster, f5)) {
 			faults = append(faults, diag.FixInline.Join(fmt.Sprintf("%s: its neighbor %s is shut down, so it has no routes from there", f5.Name, n),
 				fmt.Sprintf("in its BGP process, enter `no neighbor %s shutdown`", n)))
 		}

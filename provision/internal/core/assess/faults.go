@@ -6,7 +6,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/machine/foreign"
+	"github.com/droverctl/drover/provision/internal/machine/interference"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -28,7 +28,7 @@ func (a *assessor) findFaults() {
 	for _, text := range order {
 		on := hosts[text]
 		if len(on) == 1 {
-			text = strings.ReplaceAll(text, "="+foreign.ThisHost, "="+on[0])
+			text = strings.ReplaceAll(text, "="+interference.ThisHost, "="+on[0])
 		}
 		a.Faults = append(a.Faults, listing.Short(on, namedHosts)+": "+text)
 	}
@@ -43,7 +43,7 @@ func (a *assessor) faultsOf(h inventory.Host) (faults []string) {
 	if len(found.DropIns)+len(found.Chains)+len(found.Obstacles) == 0 || !a.Scope.Targets[h.Name] || snap.Units[manifests.KubeletUnit].Load != "loaded" {
 		return nil
 	}
-	if _, waived := a.Cluster.Preflight.Waiver(foreign.DropInCheck, h.Name); !waived {
+	if _, waived := a.Cluster.Preflight.Waiver(interference.DropInCheck, h.Name); !waived {
 		for _, d := range found.HarmfulDropIns(a.Cluster, h.Role) {
 			runs := ", at the latest from the next boot"
 			if program := snap.Running.Programs[d.Unit]; program != "" {
@@ -52,7 +52,7 @@ func (a *assessor) faultsOf(h inventory.Host) (faults []string) {
 			faults = append(faults, diag.FixInline.Join(d.Summary()+runs, d.Fix()))
 		}
 	}
-	if _, waived := a.Cluster.Preflight.Waiver(foreign.ForwardCheck, h.Name); !waived {
+	if _, waived := a.Cluster.Preflight.Waiver(interference.ForwardCheck, h.Name); !waived {
 		for _, c := range found.HarmfulChains(a.Cluster, h.Role, snap.Running.Calico.Tool()) {
 			faults = append(faults, diag.FixInline.Join(c.Summary(), c.Fix(a.Cluster)))
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -67,7 +67,7 @@ func exclusionFaults(r Result) []string {
 // NewestSnapshot returns the newest snapshot of etcd on the masters that were probed, or nil. The observation must have
 // been made with observed.Request.Health.
 func (r Result) NewestSnapshot(now time.Time) *snapshot.Kept {
-	var masters []facts.Snapshot
+	var masters []probe.Snapshot
 	for _, m := range r.Cluster.KubeMasters {
 		masters = append(masters, r.State.Probes[m.Name])
 	}

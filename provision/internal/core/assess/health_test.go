@@ -9,14 +9,14 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 func TestSnapshotsLabelsAndAlarms(t *testing.T) {
 	now := time.Date(2026, 1, 10, 0, 0, 0, 0, time.UTC)
 	const unit = manifests.UnitDir + "/" + manifests.ControllerUnit
 	const recent = snapshot.Dir + "/etcd-20260109T120000.000Z.db"
-	files := func(a *assessor) map[string]facts.File { return a.State.Probes["m1"].Files }
+	files := func(a *assessor) map[string]probe.File { return a.State.Probes["m1"].Files }
 	stale := func(a *assessor) { delete(files(a), recent) }
 	labeled := func(a *assessor) {
 		a.State.API.Nodes[0].ExcludedByOthers, a.State.API.Nodes[1].ExcludedByOthers = true, true

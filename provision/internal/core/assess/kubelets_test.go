@@ -16,26 +16,26 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // healthy returns an assessor of a cluster in which all is well: the master m1 and the nodes n1 and n2.
 func healthy() *assessor {
 	c := &inventory.Cluster{}
-	s := &observed.State{Result: identity.Result{Phase: identity.Existing}, Probes: map[string]facts.Snapshot{}}
+	s := &observed.State{Result: identity.Result{Phase: identity.Existing}, Probes: map[string]probe.Snapshot{}}
 	s.API.Kubelets.Recorded = map[string]string{}
 	var hosts []inventory.Host
 	for i, name := range []string{"m1", "n1", "n2"} {
 		hosts = append(hosts, inventory.Host{Name: name, Address: netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)})})
 		s.API.Nodes = append(s.API.Nodes, kube.NodeState{Name: name})
 		s.API.Kubelets.Recorded[name] = hosts[i].Address.String()
-		s.Probes[name] = facts.Snapshot{Files: map[string]facts.File{}, Units: map[string]facts.Unit{manifests.ControllerUnit: {Active: "active"}}}
+		s.Probes[name] = probe.Snapshot{Files: map[string]probe.File{}, Units: map[string]probe.Unit{manifests.ControllerUnit: {Active: "active"}}}
 	}
 	c.KubeMasters, c.KubeNodes = hosts[:1], hosts[1:]
 	return &assessor{Result: Result{Cluster: c, State: s}}
 }
 
-func writtenAt(t time.Time) facts.File { return facts.File{Stamp: fmt.Sprintf("9.%d.0.7", t.Unix())} }
+func writtenAt(t time.Time) probe.File { return probe.File{Stamp: fmt.Sprintf("9.%d.0.7", t.Unix())} }
 
 // wantFaults requires one fault for each of want, which contains it and fits on a line of `drover check`.
 func wantFaults(t *testing.T, name string, a *assessor, want ...string) {

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // discoverMembers compares the hosts that belong to the running cluster (its members) with the inventory.
@@ -109,7 +109,7 @@ func unlistedWarning(m cluster.Machine) string {
 // unlistedMembers returns the members that the inventory omits; they stay in the load balancer and BGP
 // configurations. If the Nodes could not be listed (unknown), it also looks for masters in the hosts' HAProxy
 // configurations.
-func unlistedMembers(c *inventory.Cluster, members []cluster.Machine, seen map[string]facts.Snapshot, unknown bool) desired.Kept {
+func unlistedMembers(c *inventory.Cluster, members []cluster.Machine, seen map[string]probe.Snapshot, unknown bool) desired.Kept {
 	if unknown {
 		for _, h := range c.Hosts() {
 			for _, b := range manifests.Backends(seen[h.Name].Texts[manifests.HAProxyConfigPath]) {

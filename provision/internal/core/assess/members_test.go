@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // A master whose fragment is missing stays on the hosts' lists even while the
@@ -34,7 +34,7 @@ func TestKeep(t *testing.T) {
 	for _, f := range files {
 		texts[f.Path] = string(f.Content)
 	}
-	seen := map[string]facts.Snapshot{"n1": {Texts: texts}}
+	seen := map[string]probe.Snapshot{"n1": {Texts: texts}}
 	m3 := cluster.Machine{Name: "m3", Address: ip("10.90.0.13"), Master: true, Etcd: &etcd.Member{}}
 	known := []cluster.Machine{{Name: "m1", Address: ip("10.90.0.11"), Master: true}, m3}
 	for _, test := range []struct {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // warnOfPeerings warns about BIG-IPs that accept BGP routes outside the cluster's networks, and about hosts
@@ -27,10 +27,10 @@ func (a *assessor) warnOfPeerings() {
 		found := bgp.CrowdedByHand(want, hosts)
 		if f5.Manage == inventory.ManageSSH {
 			texts := a.State.Probes[f5.Name].Texts
-			sessions, _ := bgp.ParseNeighbors(texts[facts.Neighbors])
+			sessions, _ := bgp.ParseNeighbors(texts[probe.Neighbors])
 			found = bgp.Crowded(want, sessions)
-			if heeding, err := want.WithLiveState(texts[facts.Routes], texts[facts.Neighbors]); err == nil {
-				if why := bgp.Unfiltered(texts[facts.RunningConfig], heeding); why != "" {
+			if heeding, err := want.WithLiveState(texts[probe.Routes], texts[probe.Neighbors]); err == nil {
+				if why := bgp.Unfiltered(texts[probe.RunningConfig], heeding); why != "" {
 					a.Warnings = append(a.Warnings, why)
 				}
 			}

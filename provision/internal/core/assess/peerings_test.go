@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/observed"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 func TestWarnOfPeerings(t *testing.T) {
@@ -23,10 +23,10 @@ func TestWarnOfPeerings(t *testing.T) {
 	}
 	c.Calico.ASNumber, c.Calico.BlockSize = 64512, 26
 	s := &assessor{Result: Result{Cluster: c, Scope: observed.Whole(c), State: &observed.State{}}}
-	s.State.Probes = map[string]facts.Snapshot{
+	s.State.Probes = map[string]probe.Snapshot{
 		"f5-a": {Texts: map[string]string{
-			facts.Neighbors: "BGP neighbor is 10.90.0.21, remote AS 64512\n  BGP state = Established, up for 00:01:00\n  3000 accepted prefixes\n",
-			facts.Routes:    "B       192.0.2.0/24 [200/0] via 10.90.0.21, external, 00:00:43\n",
+			probe.Neighbors: "BGP neighbor is 10.90.0.21, remote AS 64512\n  BGP state = Established, up for 00:01:00\n  3000 accepted prefixes\n",
+			probe.Routes:    "B       192.0.2.0/24 [200/0] via 10.90.0.21, external, 00:00:43\n",
 		}},
 		"n1": {BIRD: "name     proto    table    state  since       info\nGlobal_10_90_0_6 BGP      master   up     16:59:04    Established   \n  Routes:         0 imported, 4000 exported, 0 preferred\n"},
 	}

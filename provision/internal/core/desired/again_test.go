@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/plan"
@@ -104,9 +104,9 @@ func leave(t *testing.T, world resource.Observation, rs []resource.Resource, bun
 	t.Helper()
 	master := firstMaster(rs)
 	snap := world.Hosts[master]
-	snap.Files, snap.Texts = map[string]facts.File{}, map[string]string{}
+	snap.Files, snap.Texts = map[string]probe.File{}, map[string]string{}
 	put := func(f pki.File, content []byte) {
-		snap.Files[f.Path] = facts.File{Mode: f.Mode, Owner: f.Owner, Size: int64(len(content)), SHA256: host.Digest(content)}
+		snap.Files[f.Path] = probe.File{Mode: f.Mode, Owner: f.Owner, Size: int64(len(content)), SHA256: host.Digest(content)}
 	}
 	for _, f := range trust.Files()[:2] {
 		put(f, bundle.Content(f.Path))

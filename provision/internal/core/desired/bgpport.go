@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/checks/reach"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 
@@ -72,7 +72,7 @@ func (b *builder) peersWithoutAnswer(ctx context.Context, w resource.Env, name s
 	if err != nil {
 		return nil
 	}
-	text, err := facts.BIRD(ctx, shell)
+	text, err := probe.BIRD(ctx, shell)
 	if err != nil {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
@@ -122,7 +122,7 @@ func (b *builder) neighbors(f5 inventory.BigIP) resource.Step {
 			if len(lines) == 0 {
 				return plan.State{"configuration": "as wanted"}, nil
 			}
-			running := strings.Split(seen.Hosts[f5.Name].Texts[facts.RunningConfig], "\n")
+			running := strings.Split(seen.Hosts[f5.Name].Texts[probe.RunningConfig], "\n")
 			lines = slices.DeleteFunc(lines, func(l string) bool {
 				return strings.HasPrefix(l, "router bgp ") && slices.Contains(running, l) // it only gives the context of the next lines
 			})
@@ -140,7 +140,7 @@ func (in Inputs) configure(ctx context.Context, w resource.Env, f5 inventory.Big
 	if err != nil {
 		return err
 	}
-	now, err := facts.RoutingShell(ctx, shell)
+	now, err := probe.RoutingShell(ctx, shell)
 	if err != nil {
 		return err
 	}
@@ -164,12 +164,12 @@ func (in Inputs) configure(ctx context.Context, w resource.Env, f5 inventory.Big
 }
 
 // missingConfig returns the lines that are missing in the configuration of a BIG-IP.
-func missingConfig(seen facts.Snapshot, want bgp.Peering) ([]string, error) {
-	want, err := want.WithLiveState(seen.Texts[facts.Routes], seen.Texts[facts.Neighbors])
+func missingConfig(seen probe.Snapshot, want bgp.Peering) ([]string, error) {
+	want, err := want.WithLiveState(seen.Texts[probe.Routes], seen.Texts[probe.Neighbors])
 	if err != nil {
 		return nil, err
 	}
-	return bgp.Delta(seen.Texts[facts.RunningConfig], want)
+	return bgp.Delta(seen.Texts[probe.RunningConfig], want)
 }
 
 // markExcluded clears Services on each neighbor whose Node has the label exclude-from-external-load-balancers. Such
@@ -216,7 +216,7 @@ const sessionLimit = 4 * time.Minute
 // sessions waits until the BIG-IP has sessions with all hosts that can be reached, and the expected
 // routes.
 func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
-	look := func(ctx context.Context, access *cluster.Client, snap facts.Snapshot) ([]bgp.Finding, error) {
+	look := func(ctx context.Context, access *cluster.Client, snap probe.Snapshot) ([]bgp.Finding, error) {
 		blocks, err := access.Blocks(ctx)
 		if err != nil {
 			return nil, err
@@ -225,11 +225,11 @@ func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 		for i, n := range peering.Neighbors {
 			peering.Neighbors[i].Blocks, peering.Neighbors[i].Unreachable = blocks.Announced(n.Name), b.Unreachable(n.Name)
 		}
-		sessions, err := bgp.ParseNeighbors(snap.Texts[facts.Neighbors])
+		sessions, err := bgp.ParseNeighbors(snap.Texts[probe.Neighbors])
 		if err != nil {
 			return nil, err
 		}
-		routes, err := bgp.ParseRoutes(snap.Texts[facts.Routes])
+		routes, err := bgp.ParseRoutes(snap.Texts[probe.Routes])
 		if err != nil {
 			return nil, err
 		}
@@ -268,7 +268,7 @@ func (b *builder) sessions(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 			return wait.For(ctx, wait.Condition{
 				What: fmt.Sprintf("%s to have its sessions and routes", f5.Name), Limit: sessionLimit, Every: time.Second, Obstacle: w.NoWrites,
 				Check: func(ctx context.Context) error {
-					snap, err := facts.RoutingShell(ctx, shell)
+					snap, err := probe.RoutingShell(ctx, shell)
 					if err != nil {
 						return err
 					}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // The route filter of a BIG-IP accepts only the cluster's prefixes, unless other routes are in use.
@@ -22,7 +22,7 @@ func TestABigIPKeepsRoutesThatAreInUse(t *testing.T) {
 	} {
 		s := seen(rs)
 		snap := s.Hosts["f5-a"]
-		snap.Texts = map[string]string{facts.Routes: routes}
+		snap.Texts = map[string]string{probe.Routes: routes}
 		s.Hosts["f5-a"] = snap
 		state, err := of["f5-a/bgp:neighbors"].Observe(t.Context(), s)
 		if err != nil {

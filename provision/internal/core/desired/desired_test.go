@@ -22,8 +22,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico/calicotest"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/sim/hosttest"
@@ -69,11 +69,11 @@ func manifest(t *testing.T) []byte {
 
 // seen returns the observation of new hosts without a cluster.
 func seen(rs []resource.Resource) resource.Observation {
-	s := resource.Observation{Hosts: map[string]facts.Snapshot{}, Cluster: &cluster.Client{}}
+	s := resource.Observation{Hosts: map[string]probe.Snapshot{}, Cluster: &cluster.Client{}}
 	for _, r := range rs {
-		snap := facts.Snapshot{Units: map[string]facts.Unit{}}
+		snap := probe.Snapshot{Units: map[string]probe.Unit{}}
 		for _, u := range r.Scope().Units {
-			snap.Units[u] = facts.Unit{Load: "not-found"}
+			snap.Units[u] = probe.Unit{Load: "not-found"}
 		}
 		host := r.Item().ID.Host()
 		if have, ok := s.Hosts[host]; ok {
@@ -212,7 +212,7 @@ func TestANoteThatTellsLessIsCompleted(t *testing.T) {
 		}
 		note := r.(resource.Step)
 		look := func(text string) plan.State {
-			state, err := note.ReadState(t.Context(), resource.Observation{Hosts: map[string]facts.Snapshot{
+			state, err := note.ReadState(t.Context(), resource.Observation{Hosts: map[string]probe.Snapshot{
 				"kube-node-1": {Texts: map[string]string{membership.Path: text}},
 			}})
 			if err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/foreign"
+	"github.com/droverctl/drover/provision/internal/machine/interference"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
 )
@@ -81,15 +81,15 @@ func (f forwardingTest) once(ctx context.Context, w resource.Env, h inventory.Ho
 		return "", nil
 	}
 	failed := fmt.Sprintf("%d of %d requests from %s through it to the service kube-dns (%s) got no answer", got.sent-got.accepted, got.sent, got.from, f.service)
-	if _, waived := f.cluster.Preflight.Waiver(foreign.ForwardCheck, h.Name); waived {
-		return fmt.Sprintf("%s, and %s is waived", failed, foreign.ForwardCheck), nil
+	if _, waived := f.cluster.Preflight.Waiver(interference.ForwardCheck, h.Name); waived {
+		return fmt.Sprintf("%s, and %s is waived", failed, interference.ForwardCheck), nil
 	}
 	if by, err := blockingNetworkPolicy(ctx, api); err != nil || by != "" {
 		return fmt.Sprintf("%s, and the policy %s may block them", failed, by), err
 	}
 	return "", fmt.Errorf("%s. Most likely a forward chain of its firewall drops them: look at `iptables -S FORWARD` and `nft list chains` on %s, "+
 		"accept traffic from and to %s there, and run drover again. If only a firewall between the hosts blocks this test, waive %q for %[2]s",
-		failed, h.Name, f.cluster.PodCIDR, foreign.ForwardCheck)
+		failed, h.Name, f.cluster.PodCIDR, interference.ForwardCheck)
 }
 
 // gatewayConnections is how many connections in a row must pass a gateway. kube-proxy picks a pod at random for each, so

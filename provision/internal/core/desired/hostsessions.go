@@ -14,7 +14,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
 )
@@ -37,7 +37,7 @@ func readSessions(ctx context.Context, w resource.Env, names []string) (hostSess
 			if err != nil {
 				return err
 			}
-			text, err := facts.BIRD(ctx, h)
+			text, err := probe.BIRD(ctx, h)
 			if err != nil {
 				return err
 			}

@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -28,7 +28,7 @@ func (b *builder) images(h inventory.Host, containerd plan.ID) resource.Step {
 	return resource.Step{
 		ID: plan.NewID(h.Name, "images", "network"), Needs: []plan.ID{containerd},
 		Want: plan.State{"images": "pulled"}, IsLarge: true,
-		Reads: facts.Scope{Paths: []string{kubeletClientCert}},
+		Reads: probe.Scope{Paths: []string{kubeletClientCert}},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			// On a node that has joined, the kubelet pulls them.
 			if _, joined := seen.Hosts[h.Name].Files[kubeletClientCert]; !joined && !tried {

@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -52,8 +52,8 @@ func TestContainerdRunsOnWithTheSamePauseImage(t *testing.T) {
 		t.Errorf("containerd restarts: %s", d)
 	}
 	for what, content := range map[string][]byte{"its tag": tagged.Content, "its digest": locked.Content} {
-		there := facts.Snapshot{Files: map[string]facts.File{locked.Path: {SHA256: host.Digest(content), Mode: 0o644, Owner: "root:root"}}}
-		have, err := locked.Observe(t.Context(), resource.Observation{Hosts: map[string]facts.Snapshot{"n": there}})
+		there := probe.Snapshot{Files: map[string]probe.File{locked.Path: {SHA256: host.Digest(content), Mode: 0o644, Owner: "root:root"}}}
+		have, err := locked.Observe(t.Context(), resource.Observation{Hosts: map[string]probe.Snapshot{"n": there}})
 		if d := cmp.Diff(locked.Item().Want, have); err != nil || d != "" {
 			t.Errorf("a host that has it by %s is changed: %v %s", what, err, d)
 		}

@@ -17,8 +17,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/versions"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -34,7 +34,7 @@ func (b *builder) etcdJoin(h inventory.Host) resource.Step {
 	return resource.Step{
 		ID:    etcdJoinID(h.Name),
 		Want:  plan.State{"member": "can start"},
-		Reads: facts.Scope{Paths: []string{etcdMemberDir, manifests.EtcdJoinPath}},
+		Reads: probe.Scope{Paths: []string{etcdMemberDir, manifests.EtcdJoinPath}},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			snap := seen.Hosts[h.Name]
 			_, made := snap.Dirs[etcdMemberDir]
@@ -129,7 +129,7 @@ func (b *builder) membership(h inventory.Host) resource.Step {
 	return resource.Step{
 		ID:    membershipID(b.Cluster, h),
 		Want:  plan.State{"cluster": "this one", "settings": "noted"},
-		Reads: facts.Scope{Paths: []string{membership.Path}},
+		Reads: probe.Scope{Paths: []string{membership.Path}},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			text, ok := seen.Hosts[h.Name].Texts[membership.Path]
 			if !ok {
@@ -180,7 +180,7 @@ func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, j
 	given := false
 	return resource.Step{
 		ID: joinID(h), Needs: needs,
-		Reads: facts.Scope{Paths: []string{kubeletClientCert, kubeletServerCert, manifests.KubeletKubeconfig}},
+		Reads: probe.Scope{Paths: []string{kubeletClientCert, kubeletServerCert, manifests.KubeletKubeconfig}},
 		Want:  plan.State{"kubelet": "can join"},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			for _, path := range []string{kubeletClientCert, kubeletServerCert, manifests.KubeletKubeconfig} {
@@ -220,7 +220,7 @@ func (b *builder) join(h inventory.Host, needs []plan.ID) (join resource.Step, j
 }
 
 // credentialsFlaw returns why the credentials that a kubelet has must be replaced, or "".
-func (b *builder) credentialsFlaw(h inventory.Host, snap facts.Snapshot) string {
+func (b *builder) credentialsFlaw(h inventory.Host, snap probe.Snapshot) string {
 	trusted := b.Bundle.Issuers(pki.ClusterCA)
 	for _, f := range pki.KubeletFiles() {
 		if _, flaw := pki.JudgeKubelet(snap.Texts[f.Path], h.Name, trusted, b.Now()); flaw != "" {

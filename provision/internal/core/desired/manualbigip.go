@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
@@ -37,7 +37,7 @@ func sessionID(h inventory.Host, f5 inventory.BigIP) plan.ID {
 func (b *builder) session(h inventory.Host, f5 inventory.BigIP, needs []plan.ID) resource.Step {
 	what := "session with " + f5.Name
 	return resource.Step{
-		ID: sessionID(h, f5), Needs: needs, OnlyWaits: true, Condition: true, Reads: facts.Scope{BIRD: true},
+		ID: sessionID(h, f5), Needs: needs, OnlyWaits: true, Condition: true, Reads: probe.Scope{BIRD: true},
 		Want: plan.State{what: string(bgp.Established)},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			text := seen.Hosts[h.Name].BIRD
@@ -92,7 +92,7 @@ func (b *builder) session(h inventory.Host, f5 inventory.BigIP, needs []plan.ID)
 // established returns the state of a host's session with a BIG-IP. The error is nil if BIRD on the host
 // has established it.
 func established(ctx context.Context, h host.Reader, f5 inventory.BigIP) (state string, err error) {
-	text, err := facts.BIRD(ctx, h)
+	text, err := probe.BIRD(ctx, h)
 	if err != nil {
 		return "", err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/plan"
@@ -33,7 +33,7 @@ type Passwords struct {
 func PasswordID(of string) plan.ID { return plan.NewID(plan.ClusterHost, "bgp-password", of) }
 
 // Configured returns an error if a BIG-IP's configuration, as in seen, lacks anything but the inventory's password.
-func (p Passwords) Configured(f5 inventory.BigIP, seen facts.Snapshot) error {
+func (p Passwords) Configured(f5 inventory.BigIP, seen probe.Snapshot) error {
 	want := p.Kept.Peering(p.Cluster, f5)
 	want.Auth, want.UID = bgp.Auth{}, p.Bundle.UID()
 	lines, err := missingConfig(seen, want)

@@ -10,9 +10,9 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/versions"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
 	"github.com/droverctl/drover/provision/internal/machine/ospackage"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/internal/puppet"
@@ -24,9 +24,9 @@ import (
 
 // Reads returns what a probe must read on a host with a role, so that all its resources can be observed. verify is
 // Inputs.Verify.
-func Reads(c *inventory.Cluster, role inventory.Role, verify bool) (facts.Scope, error) {
+func Reads(c *inventory.Cluster, role inventory.Role, verify bool) (probe.Scope, error) {
 	system, err := systemReads(c)
-	all := facts.Union(system, BalancerReads(c), nodeReads(c))
+	all := probe.Union(system, BalancerReads(c), nodeReads(c))
 	if role == inventory.RoleMaster {
 		all = all.And(masterReads(c))
 	}
@@ -37,17 +37,17 @@ func Reads(c *inventory.Cluster, role inventory.Role, verify bool) (facts.Scope,
 }
 
 // BalancerReads returns what a probe must read for the resources of Balancers.
-func BalancerReads(c *inventory.Cluster) facts.Scope {
+func BalancerReads(c *inventory.Cluster) probe.Scope {
 	if c.API.Endpoint != "" {
-		return facts.Scope{}
+		return probe.Scope{}
 	}
 	paths := []string{manifests.HAProxyConfigPath, pki.CANamed(pki.ClusterCA).Cert.Path, resource.FactPath}
-	return unitReads(manifests.HAProxyUnit).And(facts.Scope{Paths: paths})
+	return unitReads(manifests.HAProxyUnit).And(probe.Scope{Paths: paths})
 }
 
 // systemReads is for the packages, the kernel, Puppet, and drover's own records.
-func systemReads(c *inventory.Cluster) (facts.Scope, error) {
-	s := facts.Scope{Paths: []string{membership.Path, identity.RecoveryPath, resource.FactPath}}
+func systemReads(c *inventory.Cluster) (probe.Scope, error) {
+	s := probe.Scope{Paths: []string{membership.Path, identity.RecoveryPath, resource.FactPath}}
 	if c.Packages.Install {
 		s.Commands = ospackage.Commands(ospackage.Of(c))
 	}
@@ -62,8 +62,8 @@ func systemReads(c *inventory.Cluster) (facts.Scope, error) {
 }
 
 // nodeReads is for the programs that all hosts run.
-func nodeReads(c *inventory.Cluster) facts.Scope {
-	s := facts.Scope{
+func nodeReads(c *inventory.Cluster) probe.Scope {
+	s := probe.Scope{
 		Trees: releaseDirs(artifact.NodeReleases(c)),
 		Paths: []string{
 			manifests.ContainerdConfigPath, manifests.KubeProxyConfigPath, manifests.KubeProxyKubeconfig,
@@ -82,8 +82,8 @@ func nodeReads(c *inventory.Cluster) facts.Scope {
 }
 
 // masterReads is for the control plane and drover's controller.
-func masterReads(c *inventory.Cluster) facts.Scope {
-	s := facts.Scope{
+func masterReads(c *inventory.Cluster) probe.Scope {
+	s := probe.Scope{
 		Trees: append(releaseDirs(artifact.MasterReleases(c)), resource.OptDir+"/"+manifests.ControllerName),
 		Paths: []string{
 			manifests.EtcdDataDir, etcdMemberDir, manifests.EtcdJoinPath,
@@ -102,9 +102,9 @@ func masterReads(c *inventory.Cluster) facts.Scope {
 }
 
 // unitReads is for systemd units and their unit files.
-func unitReads(names ...string) (s facts.Scope) {
+func unitReads(names ...string) (s probe.Scope) {
 	for _, name := range names {
-		s = facts.Union(s, resource.Unit{Name: name}.Scope(), facts.Scope{Paths: []string{manifests.UnitDir + "/" + name}})
+		s = probe.Union(s, resource.Unit{Name: name}.Scope(), probe.Scope{Paths: []string{manifests.UnitDir + "/" + name}})
 	}
 	return s
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
@@ -67,15 +67,15 @@ func TestBalancerReads(t *testing.T) {
 	}
 }
 
-func readsExactly(t *testing.T, h inventory.Host, rs []resource.Resource, listed facts.Scope) {
+func readsExactly(t *testing.T, h inventory.Host, rs []resource.Resource, listed probe.Scope) {
 	t.Helper()
-	var scopes []facts.Scope
+	var scopes []probe.Scope
 	for _, r := range rs {
 		if r.Item().ID.Host() == h.Name {
 			scopes = append(scopes, r.Scope())
 		}
 	}
-	if d := cmp.Diff(listed, facts.Union(scopes...), cmpopts.EquateComparable(netip.Prefix{})); d != "" {
+	if d := cmp.Diff(listed, probe.Union(scopes...), cmpopts.EquateComparable(netip.Prefix{})); d != "" {
 		t.Errorf("%s (-listed in reads.go +read by its resources):\n%s", h.Name, d)
 	}
 }

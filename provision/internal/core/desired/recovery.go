@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -48,7 +48,7 @@ func Stopped(name string, needs ...plan.ID) resource.Step {
 	}
 	want := plan.State{"runs or starts at boot": "nothing"}
 	return resource.Step{
-		ID: plan.NewID(name, "lost-master", "stopped"), Needs: needs, Want: want, Reads: facts.Scope{Units: units},
+		ID: plan.NewID(name, "lost-master", "stopped"), Needs: needs, Want: want, Reads: probe.Scope{Units: units},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			var live []string
 			for _, unit := range units {

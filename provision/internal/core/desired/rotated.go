@@ -9,7 +9,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/plan"
@@ -59,7 +59,7 @@ func (b *builder) reissue(h inventory.Host) []resource.Step {
 		needs = append(needs, resource.UnitID(m.Name, manifests.ControllerManagerUnit))
 	}
 	return []resource.Step{{
-		ID: ReissueID(h.Name), Needs: needs, Want: plan.State{"issuer": issuer}, Reads: facts.Scope{Paths: []string{KubeletIssuerPath}},
+		ID: ReissueID(h.Name), Needs: needs, Want: plan.State{"issuer": issuer}, Reads: probe.Scope{Paths: []string{KubeletIssuerPath}},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
 			text, noted := seen.Hosts[h.Name].Texts[KubeletIssuerPath]
 			if !noted {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // batch groups the file writes of one host to save SSH round trips. The first write is sent immediately. Writes
@@ -62,13 +62,13 @@ func (r *run) writeDue(b *batch) {
 // writeAll writes the files of several changes with one command, and verifies them. If the command fails on the
 // host, each change is retried separately, so that one bad file does not fail the others.
 func (r *run) writeAll(due []*pendingWrite) {
-	var scope facts.Scope
+	var scope probe.Scope
 	for _, w := range due {
 		scope = scope.And(w.res.Scope())
 	}
 	name := due[0].node.change.ID.Host()
-	probe := r.inlineProbe(name, scope) // reads the files back as part of the write command
-	err := r.send(due, probe)
+	readBack := r.inlineProbe(name, scope) // reads the files back as part of the write command
+	err := r.send(due, readBack)
 	var refused *host.ExitError
 	if errors.As(err, &refused) && len(due) > 1 {
 		for _, w := range due {
@@ -82,11 +82,11 @@ func (r *run) writeAll(due []*pendingWrite) {
 		}
 		return
 	}
-	snap, probed := probeOutput(name, probe)
+	snap, probed := probeOutput(name, readBack)
 	if !probed { // read them back with a separate command
 		snap, err = r.Look(r.work, name, scope)
 	}
-	seen := resource.Observation{Cluster: r.Env.Cluster, Hosts: map[string]facts.Snapshot{name: snap}}
+	seen := resource.Observation{Cluster: r.Env.Cluster, Hosts: map[string]probe.Snapshot{name: snap}}
 	for _, w := range due {
 		if err != nil {
 			w.done <- unreadableState(err)

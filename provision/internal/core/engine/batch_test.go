@@ -12,19 +12,19 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
 // lookAt returns a probe of a fake host's files.
-func lookAt(h *hosttest.Host) func(context.Context, string, facts.Scope) (facts.Snapshot, error) {
-	return func(_ context.Context, _ string, scope facts.Scope) (facts.Snapshot, error) {
-		snap := facts.Snapshot{Files: map[string]facts.File{}}
+func lookAt(h *hosttest.Host) func(context.Context, string, probe.Scope) (probe.Snapshot, error) {
+	return func(_ context.Context, _ string, scope probe.Scope) (probe.Snapshot, error) {
+		snap := probe.Snapshot{Files: map[string]probe.File{}}
 		for _, path := range scope.Paths {
 			if f, ok := h.State().Files[path]; ok && f.Kind == hosttest.Regular {
 				sum := sha256.Sum256([]byte(f.Content))
-				snap.Files[path] = facts.File{SHA256: "sha256:" + hex.EncodeToString(sum[:]), Mode: f.Mode, Owner: f.Owner}
+				snap.Files[path] = probe.File{SHA256: "sha256:" + hex.EncodeToString(sum[:]), Mode: f.Mode, Owner: f.Owner}
 			}
 		}
 		return snap, nil

@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
 )
@@ -135,7 +135,7 @@ func TestWhatMustNotBeDisturbedIsLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 		e := Engine{Resources: rs, Sink: &sink{}, Now: time.Now, PerHost: 2,
-			Look: func(context.Context, string, facts.Scope) (facts.Snapshot, error) { return facts.Snapshot{}, nil }}
+			Look: func(context.Context, string, probe.Scope) (probe.Snapshot, error) { return probe.Snapshot{}, nil }}
 		return outcomes(e.Run(t.Context(), p))
 	}
 	const want = "a/thing:etcd left, a/thing:needs etcd skipped, b/thing:needs that skipped, " +

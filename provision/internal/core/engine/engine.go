@@ -11,7 +11,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
 )
@@ -23,10 +23,10 @@ type Engine struct {
 	Sink      report.Sink
 	Now       func() time.Time
 	// Look reads the current state of a host (a probe), limited to the scope.
-	Look func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
+	Look func(ctx context.Context, name string, scope probe.Scope) (probe.Snapshot, error)
 	// ProbeScript returns a script that probes a host within the scope, or "" if the host needs another
 	// kind of probe. Its output has the format that Look parses. ProbeScript may be nil.
-	ProbeScript func(name string, scope facts.Scope) host.Code
+	ProbeScript func(name string, scope probe.Scope) host.Code
 	// Optional reports whether the other changes of a host go on if this one fails. It may be nil.
 	Optional func(plan.ID) bool
 	// PerHost is the number of changes that may run on a host at once.
@@ -343,7 +343,7 @@ func (r *run) applyAndVerify(c plan.Change) error {
 		return nil
 	}
 	if snap, ok := probeOutput(c.ID.Host(), env.InlineProbe); ok {
-		have, err := res.Observe(r.work, resource.Observation{Cluster: r.Env.Cluster, Hosts: map[string]facts.Snapshot{snap.Host: snap}})
+		have, err := res.Observe(r.work, resource.Observation{Cluster: r.Env.Cluster, Hosts: map[string]probe.Snapshot{snap.Host: snap}})
 		return verify(c, have, err)
 	}
 	have, err := r.observeAgain(res, c.ID, env.Waiting)

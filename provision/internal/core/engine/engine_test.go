@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
 )
@@ -66,7 +66,7 @@ func (t thing) ChangesNothing() bool { return t.waits }
 func (t thing) Large() bool          { return t.big }
 
 func (t thing) Item() plan.Item    { return t.item }
-func (t thing) Scope() facts.Scope { return facts.Scope{} }
+func (t thing) Scope() probe.Scope { return probe.Scope{} }
 
 func (t thing) Observe(context.Context, resource.Observation) (plan.State, error) {
 	t.w.mu.Lock()
@@ -142,7 +142,7 @@ func execute(t interface{ Fatal(...any) }, ctx context.Context, w *world, perHos
 	}
 	s := &sink{}
 	e := Engine{Resources: rs, Sink: s, Now: time.Now, PerHost: perHost, Grace: grace,
-		Look: func(context.Context, string, facts.Scope) (facts.Snapshot, error) { return facts.Snapshot{}, nil }}
+		Look: func(context.Context, string, probe.Scope) (probe.Snapshot, error) { return probe.Snapshot{}, nil }}
 	return e.Run(ctx, p), s
 }
 
@@ -293,7 +293,7 @@ func TestAMetConditionKeepsTheOrder(t *testing.T) {
 			t.Fatal(err)
 		}
 		e := Engine{Resources: rs, Sink: &sink{}, Now: time.Now, PerHost: 1,
-			Look: func(context.Context, string, facts.Scope) (facts.Snapshot, error) { return facts.Snapshot{}, nil }}
+			Look: func(context.Context, string, probe.Scope) (probe.Snapshot, error) { return probe.Snapshot{}, nil }}
 		start := time.Now()
 		if got := outcomes(e.Run(t.Context(), p)); got != "a/thing:etcd done, b/thing:api done" {
 			t.Error(got)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -38,7 +38,7 @@ func TestEvidenceComesWithTheError(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, stop)
 		e := Engine{Resources: rs, Sink: &sink{}, Now: time.Now, Grace: time.Second,
-			Look: func(context.Context, string, facts.Scope) (facts.Snapshot, error) { return facts.Snapshot{}, nil }}
+			Look: func(context.Context, string, probe.Scope) (probe.Snapshot, error) { return probe.Snapshot{}, nil }}
 		r := e.Run(ctx, p)
 		for i, want := range []string{"no luck\nthe port is in use", "is still not as wanted: absent\nthe port is in use", "", "context canceled"} {
 			if o := r.Outcomes[i]; want == "" && o.Err != nil || want != "" && (o.Err == nil || !strings.HasSuffix(o.Err.Error(), want)) {

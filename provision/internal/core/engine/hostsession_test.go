@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
 )
@@ -46,7 +46,7 @@ func (v *visits) run(t interface{ Fatal(...any) }, ctx context.Context, things .
 	}
 	e := Engine{
 		Resources: rs, Sink: &sink{}, Now: time.Now, PerHost: 2, Grace: grace,
-		Look: func(context.Context, string, facts.Scope) (facts.Snapshot, error) { return facts.Snapshot{}, nil },
+		Look: func(context.Context, string, probe.Scope) (probe.Snapshot, error) { return probe.Snapshot{}, nil },
 		Enter: func(ctx context.Context, host string, waiting func(string)) error {
 			v.note("enter " + host)
 			waiting("another run")

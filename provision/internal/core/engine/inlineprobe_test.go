@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
@@ -40,10 +40,10 @@ func TestOneCommandWritesAndLooks(t *testing.T) {
 		asked := 0
 		r := &run{work: t.Context(), Engine: Engine{
 			Env:         resource.Env{Hosts: map[string]host.Writer{"a": h}},
-			ProbeScript: func(_ string, scope facts.Scope) host.Code { return scope.Script() },
-			Look: func(context.Context, string, facts.Scope) (facts.Snapshot, error) {
+			ProbeScript: func(_ string, scope probe.Scope) host.Code { return scope.Script() },
+			Look: func(context.Context, string, probe.Scope) (probe.Snapshot, error) {
 				asked++
-				return facts.Snapshot{}, nil
+				return probe.Snapshot{}, nil
 			},
 		}}
 		all := due(t, resource.File{Host: "a", Path: filepath.Join(t.TempDir(), "f"), Content: []byte("x"), Mode: 0o644, Owner: owner(t)})

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -34,7 +34,7 @@ func (r *run) observeAgain(res resource.Resource, id plan.ID, waiting func(strin
 
 // inlineProbe returns a script that reads the host's state and can be appended to the last command of a change,
 // which saves an SSH round trip. It returns nil if there is no such script.
-func (e Engine) inlineProbe(host string, scope facts.Scope) *resource.InlineProbe {
+func (e Engine) inlineProbe(host string, scope probe.Scope) *resource.InlineProbe {
 	if host == plan.ClusterHost || e.ProbeScript == nil {
 		return nil
 	}
@@ -47,11 +47,11 @@ func (e Engine) inlineProbe(host string, scope facts.Scope) *resource.InlineProb
 
 // probeOutput parses the output of the appended probe. If it is missing or truncated, the host must be
 // probed again.
-func probeOutput(host string, g *resource.InlineProbe) (facts.Snapshot, bool) {
+func probeOutput(host string, g *resource.InlineProbe) (probe.Snapshot, bool) {
 	if g == nil || g.Output == nil {
-		return facts.Snapshot{}, false
+		return probe.Snapshot{}, false
 	}
-	snap, err := facts.Read(host, g.Output)
+	snap, err := probe.Read(host, g.Output)
 	return snap, err == nil
 }
 
@@ -84,7 +84,7 @@ func (e Engine) observe(ctx context.Context, res resource.Resource, id plan.ID) 
 		if err != nil {
 			return nil, err
 		}
-		seen.Hosts = map[string]facts.Snapshot{name: snap}
+		seen.Hosts = map[string]probe.Snapshot{name: snap}
 	}
 	return res.Observe(ctx, seen)
 }

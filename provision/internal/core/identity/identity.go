@@ -10,8 +10,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/fleet/lock"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
@@ -43,8 +43,8 @@ func (r Result) RequireCluster() error {
 
 // Scope returns the files to read on every host to identify its cluster. They include the trust bundle with its
 // checksum file (the seal), and the lock files, which later show whether another drover run has intervened.
-func Scope() facts.Scope {
-	s := facts.Scope{Trees: []string{lock.Dir}, Paths: []string{membership.Path, RecoveryPath, trust.Seal().Path, manifests.EtcdJoinPath, etcdWAL}}
+func Scope() probe.Scope {
+	s := probe.Scope{Trees: []string{lock.Dir}, Paths: []string{membership.Path, RecoveryPath, trust.Seal().Path, manifests.EtcdJoinPath, etcdWAL}}
 	for _, f := range trust.Files() {
 		s.Paths = append(s.Paths, f.Path)
 	}
@@ -61,7 +61,7 @@ func (e *UnreachedMastersError) Error() string {
 }
 
 // CAHolder returns a master among those seen that has all keys of the cluster. It fails unless the cluster exists.
-func CAHolder(c *inventory.Cluster, seen map[string]facts.Snapshot) (string, error) {
+func CAHolder(c *inventory.Cluster, seen map[string]probe.Snapshot) (string, error) {
 	found, err := Of(c, seen)
 	if unasked, ok := errors.AsType[*UnreachedMastersError](err); ok {
 		return "", fmt.Errorf("the masters that answered are in no cluster yet, and %s could not be reached", strings.Join(unasked.Masters, ", "))
@@ -75,7 +75,7 @@ func CAHolder(c *inventory.Cluster, seen map[string]facts.Snapshot) (string, err
 // Of determines whether the cluster is new, partly bootstrapped or existing. seen holds the state of the
 // reachable hosts, including their notes: the membership files that name a host's cluster. If Of returns an
 // error, the caller must not change any host.
-func Of(c *inventory.Cluster, seen map[string]facts.Snapshot) (Result, error) {
+func Of(c *inventory.Cluster, seen map[string]probe.Snapshot) (Result, error) {
 	notes, problems := readNotes(c, seen)
 	if problems.HasErrors() {
 		return Result{}, problems.Err()

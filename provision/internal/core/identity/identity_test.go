@@ -9,8 +9,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
@@ -39,10 +39,10 @@ func bundles(t *testing.T) map[string]*trust.Bundle {
 	return out
 }
 
-func (h host) snapshot(all map[string]*trust.Bundle) facts.Snapshot {
-	s := facts.Snapshot{Files: map[string]facts.File{}, Dirs: map[string]facts.File{}, Texts: map[string]string{}}
+func (h host) snapshot(all map[string]*trust.Bundle) probe.Snapshot {
+	s := probe.Snapshot{Files: map[string]probe.File{}, Dirs: map[string]probe.File{}, Texts: map[string]string{}}
 	hold := func(b *trust.Bundle, path string) {
-		s.Files[path] = facts.File{Size: 100, SHA256: b.Digest(path)}
+		s.Files[path] = probe.File{Size: 100, SHA256: b.Digest(path)}
 		s.Texts[path] = string(b.Content(path)) // the probe brings those of certificates and seals only
 	}
 	for i, f := range trust.Files() {
@@ -60,10 +60,10 @@ func (h host) snapshot(all map[string]*trust.Bundle) facts.Snapshot {
 		hold(all[h.keys], trust.Seal().Path)
 	}
 	if h.data {
-		s.Dirs[manifests.EtcdDataDir+"/member/wal"] = facts.File{}
+		s.Dirs[manifests.EtcdDataDir+"/member/wal"] = probe.File{}
 	}
 	if h.joining {
-		s.Files[manifests.EtcdJoinPath] = facts.File{Size: 10}
+		s.Files[manifests.EtcdJoinPath] = probe.File{Size: 10}
 	}
 	if h.note != "" {
 		name, uid := h.note, h.note
@@ -129,7 +129,7 @@ func TestOneClusterNeverTwo(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := &inventory.Cluster{Name: "c"}
-			seen := map[string]facts.Snapshot{"node": tc.node.snapshot(all)}
+			seen := map[string]probe.Snapshot{"node": tc.node.snapshot(all)}
 			c.KubeNodes = []inventory.Host{{Name: "node", Role: inventory.RoleNode}}
 			for i, h := range tc.masters {
 				name := []string{"m1", "m2", "m3"}[i]

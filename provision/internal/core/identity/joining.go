@@ -9,12 +9,12 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // Members reports whether all reachable masters are already members, so that none has to join. A member is
 // listed in known, the names of etcd's members, and has a note: the membership file written when a host joins.
-func Members(c *inventory.Cluster, seen map[string]facts.Snapshot, known []string) bool {
+func Members(c *inventory.Cluster, seen map[string]probe.Snapshot, known []string) bool {
 	for _, m := range c.KubeMasters {
 		snap, reached := seen[m.Name]
 		if reached && (!HasNote(snap) || !slices.Contains(known, m.Name)) {
@@ -26,7 +26,7 @@ func Members(c *inventory.Cluster, seen map[string]facts.Snapshot, known []strin
 
 // EmptyMasters returns the reachable masters that have neither a note nor etcd data. Only etcd knows
 // whether such a master is new or has lost its disk.
-func EmptyMasters(c *inventory.Cluster, seen map[string]facts.Snapshot) (names []string) {
+func EmptyMasters(c *inventory.Cluster, seen map[string]probe.Snapshot) (names []string) {
 	for _, m := range c.KubeMasters {
 		if snap, reached := seen[m.Name]; reached && empty(snap) {
 			names = append(names, m.Name)
@@ -39,7 +39,7 @@ func EmptyMasters(c *inventory.Cluster, seen map[string]facts.Snapshot) (names [
 // or with the etcd member of the machine that it replaces. Replacements come first, because their dead members still
 // count for the quorum. members are those that etcd's quorum confirms; replaced reports whether the operator asked to
 // replace a master.
-func Joining(c *inventory.Cluster, seen map[string]facts.Snapshot, members []etcd.Member, replaced func(name string) bool) ([]cluster.Machine, error) {
+func Joining(c *inventory.Cluster, seen map[string]probe.Snapshot, members []etcd.Member, replaced func(name string) bool) ([]cluster.Machine, error) {
 	var out, first []cluster.Machine
 	var problems diag.Problems
 	for _, h := range c.KubeMasters {
@@ -74,7 +74,7 @@ func StaleLearners(c *inventory.Cluster, members []etcd.Member) []etcd.Member {
 
 // joining returns how one master joins, or nil if it is a member. replaced means that the operator asked to replace
 // it. at and named are the indexes of the etcd members with its address and its name, or -1.
-func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, replaced bool) (*cluster.Machine, *diag.Problem) {
+func joining(h inventory.Host, snap probe.Snapshot, members []etcd.Member, replaced bool) (*cluster.Machine, *diag.Problem) {
 	at := slices.IndexFunc(members, func(m etcd.Member) bool { return m.At(h.Address) })
 	named := slices.IndexFunc(members, func(m etcd.Member) bool { return m.Name == h.Name })
 	data := HasEtcdData(snap)
@@ -105,7 +105,7 @@ func joining(h inventory.Host, snap facts.Snapshot, members []etcd.Member, repla
 
 // former returns the previous machine of h, whose etcd member is m. It returns a problem if the new machine
 // has a note (noted) or kubelet credentials, because no earlier state is reused.
-func former(h inventory.Host, snap facts.Snapshot, m etcd.Member, noted bool) (*cluster.Machine, *diag.Problem) {
+func former(h inventory.Host, snap probe.Snapshot, m etcd.Member, noted bool) (*cluster.Machine, *diag.Problem) {
 	joined := HasKubeletCert(snap)
 	if !noted && !joined {
 		return &cluster.Machine{Name: h.Name, Master: true, Etcd: &m}, nil

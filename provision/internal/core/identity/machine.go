@@ -2,8 +2,8 @@ package identity
 
 import (
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
@@ -36,7 +36,7 @@ const (
 
 // Compare decides whether a probed machine is the expected one. It also returns the membership note
 // that drover wrote when the machine joined, or the zero Note.
-func (e Expected) Compare(probe facts.Snapshot) (Match, membership.Note) {
+func (e Expected) Compare(probe probe.Snapshot) (Match, membership.Note) {
 	text, noted := probe.Texts[membership.Path]
 	if !noted {
 		switch {
@@ -58,19 +58,19 @@ func (e Expected) Compare(probe facts.Snapshot) (Match, membership.Note) {
 }
 
 // HasNote reports whether a machine has a membership note, of any cluster.
-func HasNote(probe facts.Snapshot) bool {
+func HasNote(probe probe.Snapshot) bool {
 	_, ok := probe.Texts[membership.Path]
 	return ok
 }
 
 // HasEtcdData reports whether etcd has started on a machine.
-func HasEtcdData(probe facts.Snapshot) bool {
+func HasEtcdData(probe probe.Snapshot) bool {
 	_, ok := probe.Dirs[etcdWAL]
 	return ok
 }
 
 // HasKubeletCert reports whether a machine has the credentials of a kubelet.
-func HasKubeletCert(probe facts.Snapshot) bool {
+func HasKubeletCert(probe probe.Snapshot) bool {
 	_, ok := probe.Files[KubeletCert]
 	return ok
 }

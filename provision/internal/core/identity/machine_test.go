@@ -3,17 +3,17 @@ package identity
 import (
 	"testing"
 
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 func TestCompare(t *testing.T) {
 	expected := Expected{Cluster: "c", UID: "u", Name: "n1", MachineID: "id"}
-	noted := func(text string) facts.Snapshot {
-		return facts.Snapshot{MachineID: "id", Texts: map[string]string{membership.Path: text}}
+	noted := func(text string) probe.Snapshot {
+		return probe.Snapshot{MachineID: "id", Texts: map[string]string{membership.Path: text}}
 	}
 	for name, test := range map[string]struct {
-		probe facts.Snapshot
+		probe probe.Snapshot
 		want  Match
 	}{
 		"the member":         {noted("cluster=c\nuid=u\nhost=n1\n"), Same},
@@ -22,9 +22,9 @@ func TestCompare(t *testing.T) {
 		"another cluster":    {noted("cluster=d\nuid=u\nhost=n1\n"), OtherCluster},
 		"another UID":        {noted("cluster=c\nuid=v\nhost=n1\n"), OtherCluster},
 		"empty note":         {noted(""), OtherCluster},
-		"partly reset":       {facts.Snapshot{MachineID: "id"}, Same},
-		"another machine-id": {facts.Snapshot{MachineID: "other"}, OtherMachine},
-		"no machine-id":      {facts.Snapshot{}, Unknown},
+		"partly reset":       {probe.Snapshot{MachineID: "id"}, Same},
+		"another machine-id": {probe.Snapshot{MachineID: "other"}, OtherMachine},
+		"no machine-id":      {probe.Snapshot{}, Unknown},
 	} {
 		if got, _ := expected.Compare(test.probe); got != test.want {
 			t.Errorf("%s: got %d, want %d", name, got, test.want)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
@@ -25,7 +25,7 @@ type masterSummary struct {
 
 // summarizeMasters inspects the masters of the inventory. seen holds the state of the reachable hosts, and notes
 // their parsed membership files, both by host name.
-func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, notes map[string]membership.Note) masterSummary {
+func summarizeMasters(c *inventory.Cluster, seen map[string]probe.Snapshot, notes map[string]membership.Note) masterSummary {
 	var s masterSummary
 	uid := "" // the cluster's UID, which is the key ID of its first CA
 	for _, n := range notes {
@@ -69,7 +69,7 @@ func summarizeMasters(c *inventory.Cluster, seen map[string]facts.Snapshot, note
 // checkBundle returns nil if a master has a complete trust bundle and, if uid is set, its CA is that cluster's.
 // A member may lack its seal (the bundle's checksum file), as after an interrupted rotation. So for a master with a
 // membership file (noted), it is enough that all files exist.
-func checkBundle(snap facts.Snapshot, noted bool, uid string) error {
+func checkBundle(snap probe.Snapshot, noted bool, uid string) error {
 	err := trust.CheckSeal(snap.Texts[trust.Seal().Path], func(path string) string { return snap.Files[path].SHA256 })
 	if noted && errors.Is(err, trust.ErrUnsealed) {
 		err = checkBundleFiles(snap)
@@ -88,7 +88,7 @@ func checkBundle(snap facts.Snapshot, noted bool, uid string) error {
 	return nil
 }
 
-func checkBundleFiles(snap facts.Snapshot) error {
+func checkBundleFiles(snap probe.Snapshot) error {
 	for _, f := range trust.Files() {
 		if have, ok := snap.Files[f.Path]; !ok || have.Size == 0 {
 			return fmt.Errorf("it has no %s", f.Path)

@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // Unlisted returns the orphans: cluster members that are not in the inventory. drover leaves them in the cluster,
@@ -22,7 +22,7 @@ func Unlisted(c *inventory.Cluster, members []cluster.Machine) []cluster.Machine
 // Replaced returns an error if a host of the inventory has the name of a cluster member but appears to be
 // another machine, judging by its address and data. meant reports whether the operator asked to replace or
 // remove a host; in that case an empty machine is accepted.
-func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cluster.Machine, meant func(name string) bool) error {
+func Replaced(c *inventory.Cluster, seen map[string]probe.Snapshot, members []cluster.Machine, meant func(name string) bool) error {
 	var problems diag.Problems
 	byName := map[string]cluster.Machine{}
 	for _, m := range slices.Backward(members) { // of duplicates, the first counts
@@ -47,7 +47,7 @@ func Replaced(c *inventory.Cluster, seen map[string]facts.Snapshot, members []cl
 }
 
 // empty reports whether a machine has neither etcd data nor a note, the membership file written when it joins.
-func empty(snap facts.Snapshot) bool {
+func empty(snap probe.Snapshot) bool {
 	noted := HasNote(snap)
 	data := HasEtcdData(snap)
 	return !noted && !data
@@ -55,7 +55,7 @@ func empty(snap facts.Snapshot) bool {
 
 // replaced returns a problem if the machine at h's address may not be m, the cluster member with h's name, or if m
 // is an etcd member whose address has changed. snap is the machine's state, and is empty unless reached is set.
-func replaced(h inventory.Host, snap facts.Snapshot, reached bool, m cluster.Machine) *diag.Problem {
+func replaced(h inventory.Host, snap probe.Snapshot, reached bool, m cluster.Machine) *diag.Problem {
 	noted := HasNote(snap)
 	data := HasEtcdData(snap)
 	moved := m.Address.IsValid() && m.Address != h.Address

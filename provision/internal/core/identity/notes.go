@@ -8,14 +8,14 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // readNotes parses each host's membership note: the file, written when the host joins, that records the
 // cluster's name and UID and the host's name. It reports machines that belong to another cluster, or that
 // joined this one under another name.
-func readNotes(c *inventory.Cluster, seen map[string]facts.Snapshot) (map[string]membership.Note, diag.Problems) {
+func readNotes(c *inventory.Cluster, seen map[string]probe.Snapshot) (map[string]membership.Note, diag.Problems) {
 	notes := map[string]membership.Note{}
 	var problems diag.Problems
 	uids := map[string]string{} // UID to the first host with it

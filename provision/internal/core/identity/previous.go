@@ -10,14 +10,14 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // Former is used when a worker's machine is replaced under the same name. It reports whether node still belongs
 // to the previous machine, rather than to the one that snap describes. remains means that the Node is deleted,
 // but its pods or Calico address blocks are left. Former returns a problem if the new machine has leftover
 // kubelet credentials, because no earlier state is reused.
-func Former(h inventory.Host, snap facts.Snapshot, node kube.NodeState, remains bool) (bool, *diag.Problem) {
+func Former(h inventory.Host, snap probe.Snapshot, node kube.NodeState, remains bool) (bool, *diag.Problem) {
 	noted := HasNote(snap)
 	joined := HasKubeletCert(snap)
 	switch {
@@ -50,7 +50,7 @@ func notEmpty(h inventory.Host, what, fix string) *diag.Problem {
 
 // PreviousNode returns node if it belongs to a previous machine: a kubelet has reported its address, and the
 // probed machine has no credentials to have done so. Otherwise it returns the zero NodeState.
-func PreviousNode(snap facts.Snapshot, node kube.NodeState) kube.NodeState {
+func PreviousNode(snap probe.Snapshot, node kube.NodeState) kube.NodeState {
 	if HasKubeletCert(snap) || !node.Address.IsValid() {
 		return kube.NodeState{}
 	}

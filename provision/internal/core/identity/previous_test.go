@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // Who takes a kube-node's place is empty, and not the one that the cluster knows.
@@ -18,7 +18,7 @@ func TestWhoTakesAKubeNodesPlace(t *testing.T) {
 	here, elsewhere := netip.MustParseAddr("10.90.0.22"), netip.MustParseAddr("10.90.0.99")
 	h := inventory.Host{Name: "n2", Address: here}
 	for name, test := range map[string]struct {
-		machine       facts.Snapshot
+		machine       probe.Snapshot
 		node          kube.NodeState
 		remains       bool
 		former, empty bool // empty: it is refused for not being so

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // RecoveryPath is the file in which every host of a cluster records the latest recovery of etcd. Nodes have it too, so
@@ -48,13 +48,13 @@ func (r Recovery) Joined(names ...string) Recovery {
 }
 
 // RecoveryScope returns what LatestRecovery and Recovery.LeftOut read.
-func RecoveryScope() facts.Scope {
-	return facts.Scope{Paths: []string{membership.Path, RecoveryPath, etcdWAL}}
+func RecoveryScope() probe.Scope {
+	return probe.Scope{Paths: []string{membership.Path, RecoveryPath, etcdWAL}}
 }
 
 // LatestRecovery merges the hosts' records of the latest recovery. A master counts as lost only if all of them say so,
 // because a host may have missed its join. Records that another cluster has left behind are ignored.
-func LatestRecovery(seen map[string]facts.Snapshot) (latest Recovery) {
+func LatestRecovery(seen map[string]probe.Snapshot) (latest Recovery) {
 	uids := map[string]bool{}
 	var records []Recovery
 	for _, snap := range seen {
@@ -84,7 +84,7 @@ func LatestRecovery(seen map[string]facts.Snapshot) (latest Recovery) {
 // LeftOut returns the lost masters of an inventory that no command may use: those that do not answer, and those
 // that have returned and are not empty. Without etcd's data they still have keys, which may be newer than a restored
 // cluster's and would replace those. Any other lost master is a machine that can join.
-func (r Recovery) LeftOut(c *inventory.Cluster, seen map[string]facts.Snapshot) (silent, returned []string) {
+func (r Recovery) LeftOut(c *inventory.Cluster, seen map[string]probe.Snapshot) (silent, returned []string) {
 	for _, m := range c.KubeMasters {
 		snap, reached := seen[m.Name]
 		switch _, lost := r.Lost[m.Name]; {
@@ -99,7 +99,7 @@ func (r Recovery) LeftOut(c *inventory.Cluster, seen map[string]facts.Snapshot) 
 }
 
 // Restorable returns an error unless all hosts that are members of a cluster belong to the one with this UID.
-func Restorable(c *inventory.Cluster, seen map[string]facts.Snapshot, uid string) error {
+func Restorable(c *inventory.Cluster, seen map[string]probe.Snapshot, uid string) error {
 	notes, problems := readNotes(c, seen)
 	if problems.HasErrors() {
 		return problems.Err()

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 func TestLostMastersAreLeftOut(t *testing.T) {
@@ -18,17 +18,17 @@ func TestLostMastersAreLeftOut(t *testing.T) {
 	second := Recovery{UID: "u", Number: 2, When: time.Unix(0, 0).UTC(), Survivor: "m2", Lost: map[string]netip.Addr{"m1": {}}}
 	foreign := first
 	foreign.UID = "another"
-	host := func(data bool, records ...Recovery) facts.Snapshot {
-		s := facts.Snapshot{Texts: map[string]string{membership.Path: "uid=u\n"}, Dirs: map[string]facts.File{}}
+	host := func(data bool, records ...Recovery) probe.Snapshot {
+		s := probe.Snapshot{Texts: map[string]string{membership.Path: "uid=u\n"}, Dirs: map[string]probe.File{}}
 		if data {
-			s.Dirs[etcdWAL] = facts.File{}
+			s.Dirs[etcdWAL] = probe.File{}
 		}
 		for _, r := range records {
 			s.Texts[RecoveryPath] = string(r.Text())
 		}
 		return s
 	}
-	type hosts = map[string]facts.Snapshot
+	type hosts = map[string]probe.Snapshot
 	for name, tt := range map[string]struct {
 		seen             hosts
 		silent, returned []string

@@ -7,14 +7,14 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // Refused returns an error if the inventory asks for a change that drover cannot make to the hosts in seen, such as
 // a change of the pod CIDR or another immutable setting. Each host recorded those settings in its membership file
 // (its note) when it joined. Refused does not block a reset.
-func Refused(c *inventory.Cluster, seen map[string]facts.Snapshot) error {
+func Refused(c *inventory.Cluster, seen map[string]probe.Snapshot) error {
 	notes, problems := readNotes(c, seen)
 	for _, want := range membership.Of(c) {
 		if p := changed(c, notes, want); p != nil {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 const settled = `cluster "c" {
@@ -63,7 +63,7 @@ func rendered(t *testing.T, err error) string {
 }
 
 // members are the hosts of the settled inventory, with their notes.
-func members(t *testing.T, change func(map[string]membership.Note)) map[string]facts.Snapshot {
+func members(t *testing.T, change func(map[string]membership.Note)) map[string]probe.Snapshot {
 	t.Helper()
 	c := load(t)
 	notes := map[string]membership.Note{}
@@ -73,9 +73,9 @@ func members(t *testing.T, change func(map[string]membership.Note)) map[string]f
 	if change != nil {
 		change(notes)
 	}
-	seen := map[string]facts.Snapshot{}
+	seen := map[string]probe.Snapshot{}
 	for name, n := range notes {
-		seen[name] = facts.Snapshot{Texts: map[string]string{membership.Path: n.Text()}}
+		seen[name] = probe.Snapshot{Texts: map[string]string{membership.Path: n.Text()}}
 	}
 	return seen
 }

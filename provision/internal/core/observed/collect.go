@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/listing"
@@ -33,7 +33,7 @@ type Source struct {
 type Request struct {
 	Selection
 	// Reads returns what to read on a host, besides what every run needs. It may be nil.
-	Reads func(name string) facts.Scope
+	Reads func(name string) probe.Scope
 	// Keys holds the CAs and keys for a new cluster. If a cluster exists, Collect overwrites it with that
 	// cluster's.
 	Keys *trust.Bundle
@@ -54,7 +54,7 @@ type collector struct {
 	*State
 
 	reader    *Reader
-	prober    facts.Prober
+	prober    probe.Prober
 	firstKeys *trust.Bundle // credentials from the first master; nil if it could not provide them
 	unitFails chan struct{} // closed once a unit is known not to work; nil if the units are not asked
 }
@@ -64,7 +64,7 @@ type collector struct {
 // is an *InterruptedError.
 func (s Source) Collect(ctx context.Context, want Request) (*State, *Reader, error) {
 	c := &collector{Source: s, want: want, State: &State{
-		Probes: map[string]facts.Snapshot{}, Unreachable: map[string]error{},
+		Probes: map[string]probe.Snapshot{}, Unreachable: map[string]error{},
 	}}
 	c.probeAll(ctx)
 	if ctx.Err() != nil { // do not report canceled probes as unreachable hosts
@@ -134,7 +134,7 @@ func (c *collector) useGivenKeys() {
 
 // own returns the probe results from which the cluster is identified: all of them or, with Request.Inspect, all but
 // those of hosts that belong elsewhere.
-func (c *collector) own() map[string]facts.Snapshot {
+func (c *collector) own() map[string]probe.Snapshot {
 	if !c.want.Inspect {
 		return c.Probes
 	}
@@ -239,15 +239,15 @@ func (c *collector) interrupted(ctx context.Context) error {
 }
 
 // Probe reads the state of a host, or of a BIG-IP through its routing shell (imish).
-func (s Source) Probe(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error) {
+func (s Source) Probe(ctx context.Context, name string, scope probe.Scope) (probe.Snapshot, error) {
 	if _, bigIP := s.Cluster.BigIP(name); bigIP {
-		return facts.RoutingShell(ctx, s.Fleet.Reader(name))
+		return probe.RoutingShell(ctx, s.Fleet.Reader(name))
 	}
-	return facts.Probe(ctx, s.Fleet.Reader(name), scope)
+	return probe.Probe(ctx, s.Fleet.Reader(name), scope)
 }
 
 // Script returns the shell script that Probe runs on a host, or "" for a BIG-IP.
-func (s Source) Script(name string, scope facts.Scope) host.Code {
+func (s Source) Script(name string, scope probe.Scope) host.Code {
 	if _, bigIP := s.Cluster.BigIP(name); bigIP {
 		return ""
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/checks/reach"
 	"github.com/droverctl/drover/provision/internal/core/identity"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
 
@@ -170,18 +170,18 @@ const lookLimit = 10 * time.Second
 
 // lookAt probes the machine that has an address. If the inventory does not list it, both the suspect's SSH settings
 // and the default ones are tried. The probe of a known copy is empty.
-func (c *collector) lookAt(ctx context.Context, s suspect, at netip.Addr) (snap facts.Snapshot, err error) {
-	look := func(h inventory.Host) (facts.Snapshot, error) {
+func (c *collector) lookAt(ctx context.Context, s suspect, at netip.Addr) (snap probe.Snapshot, err error) {
+	look := func(h inventory.Host) (probe.Snapshot, error) {
 		ctx, cancel := context.WithTimeout(ctx, lookLimit)
 		defer cancel()
 		r, err := c.Fleet.Connect(ctx, h)
 		if err != nil {
-			return facts.Snapshot{}, err
+			return probe.Snapshot{}, err
 		}
 		if has, err := hasAddress(ctx, r, at); !has {
-			return facts.Snapshot{}, cmp.Or(err, errors.New("the login leads to another machine"))
+			return probe.Snapshot{}, cmp.Or(err, errors.New("the login leads to another machine"))
 		}
-		return facts.Probe(ctx, r, facts.Scope{Paths: []string{membership.Path}})
+		return probe.Probe(ctx, r, probe.Scope{Paths: []string{membership.Path}})
 	}
 	switch h, listed := c.Cluster.HostAt(at); {
 	case !listed:

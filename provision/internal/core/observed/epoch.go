@@ -7,14 +7,14 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision/internal/fleet/lock"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // epochScope returns what epochOf reads.
-func epochScope() facts.Scope { return facts.Scope{Trees: []string{lock.EpochDir}} }
+func epochScope() probe.Scope { return probe.Scope{Trees: []string{lock.EpochDir}} }
 
 // epochOf returns the highest epoch of the fleet lock that has changed a host, or 0.
-func epochOf(snap facts.Snapshot) (top uint64) {
+func epochOf(snap probe.Snapshot) (top uint64) {
 	for file := range snap.Files {
 		if name, below := strings.CutPrefix(file, lock.EpochDir+"/"); below {
 			if n, err := strconv.ParseUint(name, 10, 63); err == nil { // a shell compares no larger number

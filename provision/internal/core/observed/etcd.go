@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
@@ -45,7 +45,7 @@ func compare(ctx context.Context, access *cluster.Client, e Etcd) etcd.Agreement
 }
 
 // BrokenScope is what the probe of a master has to read for Etcd.Broken. That of a target does.
-func BrokenScope() facts.Scope { return facts.Scope{Units: []string{manifests.EtcdUnit}} }
+func BrokenScope() probe.Scope { return probe.Scope{Units: []string{manifests.EtcdUnit}} }
 
 // broken returns the known causes of the masters whose etcd has failed, or is starting.
 func (c *collector) broken(ctx context.Context) map[string]evidence.EtcdCause {

@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/sim/hosttest"
 )
 
@@ -27,13 +27,13 @@ func TestExtend(t *testing.T) {
 		return host.Result{Stdout: []byte(out + "@@drover@@ end\n")}
 	})
 	s := connected(t, "n", machine)
-	first, err := s.Probe(t.Context(), "n", facts.Scope{Paths: []string{"/etc/first"}})
+	first, err := s.Probe(t.Context(), "n", probe.Scope{Paths: []string{"/etc/first"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for path, more := range map[string]int{"/etc/first": 0, "/etc/own": 1} {
 		before := len(machine.Ops())
-		probes, err := s.Extend(t.Context(), map[string]facts.Snapshot{"n": first}, resource.Set{}.With(resource.File{Host: "n", Path: path}))
+		probes, err := s.Extend(t.Context(), map[string]probe.Snapshot{"n": first}, resource.Set{}.With(resource.File{Host: "n", Path: path}))
 		if commands := len(machine.Ops()) - before; err != nil || len(probes["n"].Files) != 1+more || commands != more {
 			t.Errorf("%s: %d commands found %v: %v", path, commands, probes["n"].Files, err)
 		}

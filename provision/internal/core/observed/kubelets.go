@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // Kubelets is what the API shows of the kubelets' certificates and logs. It is read only with Request.Health.
@@ -81,7 +81,7 @@ func (c *collector) askKubelets(ctx context.Context, access *cluster.Client) (ou
 }
 
 // draw returns at most n random hosts on which a unit is active, in the order of hosts.
-func draw(probes map[string]facts.Snapshot, hosts []inventory.Host, unit string, n int) (drawn []inventory.Host) {
+func draw(probes map[string]probe.Snapshot, hosts []inventory.Host, unit string, n int) (drawn []inventory.Host) {
 	var places []int
 	for _, i := range rand.Perm(len(hosts)) { //nolint:gosec // a sample, not a secret
 		if len(places) < n && probes[hosts[i].Name].Units[unit].Active == "active" {

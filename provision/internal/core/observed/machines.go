@@ -12,8 +12,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/fleet/history"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/puppet"
 )
 
@@ -124,7 +124,7 @@ func (c *collector) remains(ctx context.Context, name string) (bool, error) {
 
 // find probes the machine at a node's address, using the given connection name and the inventory's default
 // SSH settings, and verifies that it is still that node's machine.
-func (c *collector) find(ctx context.Context, name string, h inventory.Host, node kube.NodeState) (facts.Snapshot, error) {
+func (c *collector) find(ctx context.Context, name string, h inventory.Host, node kube.NodeState) (probe.Snapshot, error) {
 	snap, err := c.probeAt(ctx, name, node.Address)
 	// Dead lets the command remove an unreachable machine without resetting it, so rule out a transient failure.
 	if err != nil && c.want.Dead {
@@ -137,12 +137,12 @@ func (c *collector) find(ctx context.Context, name string, h inventory.Host, nod
 	return snap, err
 }
 
-func (c *collector) probeAt(ctx context.Context, name string, address netip.Addr) (facts.Snapshot, error) {
+func (c *collector) probeAt(ctx context.Context, name string, address netip.Addr) (probe.Snapshot, error) {
 	h, err := c.Fleet.Connect(ctx, inventory.Host{Name: name, Address: address, SSH: c.Cluster.SSH})
 	if err != nil {
-		return facts.Snapshot{}, err
+		return probe.Snapshot{}, err
 	}
-	snap, err := facts.Probe(ctx, h, facts.Union(identity.Scope(), puppet.Scope(), epochScope()))
+	snap, err := probe.Probe(ctx, h, probe.Union(identity.Scope(), puppet.Scope(), epochScope()))
 	if err == nil {
 		c.Fleet.KnowAgent(name, puppet.Agent{Program: puppet.Program(snap)}) // its Puppet agent must also be disabled during the reset
 	}
@@ -161,7 +161,7 @@ func (e *OtherMachineError) Error() string {
 
 // another returns an error if the machine at a node's address is not that node's machine, and so must not
 // be reset. If an interrupted reset has deleted the membership file, the machine-id decides.
-func (s *State) another(c *inventory.Cluster, h inventory.Host, node kube.NodeState, snap facts.Snapshot) error {
+func (s *State) another(c *inventory.Cluster, h inventory.Host, node kube.NodeState, snap probe.Snapshot) error {
 	match, note := identity.Expected{Cluster: c.Name, UID: s.UID, Name: h.Name, MachineID: node.Machine}.Compare(snap)
 	switch {
 	case match == identity.OtherCluster && note.Cluster == "":

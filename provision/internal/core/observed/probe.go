@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/versions"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/fleet"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/internal/puppet"
@@ -22,7 +22,7 @@ const largeFleet = 256
 
 // probeAll connects to all hosts and reads their current state with one script per host (the probe).
 func (c *collector) probeAll(ctx context.Context) {
-	always := facts.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.ReadOnAll, facts.Scope{PodNetwork: c.Cluster.PodCIDR})
+	always := probe.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.ReadOnAll, probe.Scope{PodNetwork: c.Cluster.PodCIDR})
 	if always.Vitals = survey.StoragePart(); c.want.Units {
 		always.Vitals = survey.ChangingPart(preflight.Files(c.Cluster))
 	}
@@ -37,9 +37,9 @@ func (c *collector) probeAll(ctx context.Context) {
 		onMasters = onMasters.And(BrokenScope())
 	}
 	var mu sync.Mutex
-	type prober func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error)
+	type prober func(ctx context.Context, name string, scope probe.Scope) (probe.Snapshot, error)
 	// probe connects to hosts and reads each with one. It records the result in c.Probes, or the error in c.Unreachable.
-	probe := func(hosts []inventory.Host, one prober) {
+	probeHosts := func(hosts []inventory.Host, one prober) {
 		unreachable := c.Fleet.ConnectAll(ctx, hosts, func(ctx context.Context, h fleet.Reader) error {
 			base := always
 			if isMaster(c.Cluster, h.Name()) {
@@ -67,7 +67,7 @@ func (c *collector) probeAll(ctx context.Context) {
 			}
 		}
 	}
-	probe(c.want.Hosts, func(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error) {
+	probeHosts(c.want.Hosts, func(ctx context.Context, name string, scope probe.Scope) (probe.Snapshot, error) {
 		if masters := c.Cluster.KubeMasters; len(masters) > 0 && name == masters[0].Name {
 			return c.probeFirstMaster(ctx, scope)
 		}
@@ -75,13 +75,13 @@ func (c *collector) probeAll(ctx context.Context) {
 	})
 	if again := c.unreachableToRetry(); len(again) > 0 {
 		c.Fleet.BeforeRetry(ctx, inventory.Names(again)...)
-		probe(again, c.probe)
+		probeHosts(again, c.probe)
 	}
 }
 
 // isDoneWith reports whether a host's SSH connection can be closed after the probe, to save memory. That applies to
 // worker nodes of a large cluster that have already joined. The connection is reopened on demand.
-func (c *collector) isDoneWith(snap facts.Snapshot) bool {
+func (c *collector) isDoneWith(snap probe.Snapshot) bool {
 	return len(c.want.Hosts) > largeFleet && identity.HasNote(snap) && !isMaster(c.Cluster, snap.Host)
 }
 
@@ -90,7 +90,7 @@ func isMaster(c *inventory.Cluster, name string) bool {
 }
 
 // probe is like Probe, but reuses generated scripts across hosts.
-func (c *collector) probe(ctx context.Context, name string, scope facts.Scope) (facts.Snapshot, error) {
+func (c *collector) probe(ctx context.Context, name string, scope probe.Scope) (probe.Snapshot, error) {
 	if _, bigIP := c.Cluster.BigIP(name); bigIP {
 		return c.Probe(ctx, name, scope)
 	}
@@ -107,12 +107,12 @@ func (c *collector) unreachableToRetry() []inventory.Host {
 
 // probeFirstMaster probes the first master, which normally holds the CA, and obtains cluster credentials in the same
 // command.
-func (c *collector) probeFirstMaster(ctx context.Context, scope facts.Scope) (facts.Snapshot, error) {
+func (c *collector) probeFirstMaster(ctx context.Context, scope probe.Scope) (probe.Snapshot, error) {
 	request, err := trust.NewRequest(c.Now())
 	if err != nil {
-		return facts.Snapshot{}, err
+		return probe.Snapshot{}, err
 	}
-	snap, printed, err := facts.ProbeAfter(ctx, c.Fleet.Reader(c.Cluster.KubeMasters[0].Name), scope, request.Script())
+	snap, printed, err := probe.ProbeAfter(ctx, c.Fleet.Reader(c.Cluster.KubeMasters[0].Name), scope, request.Script())
 	if err == nil {
 		// Ignore the error: readKeys asks the master that holds the CA later.
 		c.firstKeys, _ = request.Parse(printed)

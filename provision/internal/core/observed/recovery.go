@@ -6,7 +6,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/identity"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // Recovery is what the hosts say about recoveries of etcd.
@@ -30,7 +30,7 @@ func (r Recovery) Without(c *inventory.Cluster) *inventory.Cluster {
 }
 
 // RecoveryOf returns the latest recovery that the probed hosts record, and the masters that it leaves out.
-func RecoveryOf(c *inventory.Cluster, probes map[string]facts.Snapshot) Recovery {
+func RecoveryOf(c *inventory.Cluster, probes map[string]probe.Snapshot) Recovery {
 	r := Recovery{Latest: identity.LatestRecovery(probes)}
 	r.LeftOut, r.Returned = r.Latest.LeftOut(c, probes)
 	r.LeftOut = append(r.LeftOut, r.Returned...)
@@ -41,7 +41,7 @@ func RecoveryOf(c *inventory.Cluster, probes map[string]facts.Snapshot) Recovery
 // those that cannot be read, or may be copies.
 func (s Source) ReadRecovery(ctx context.Context) Recovery {
 	names := slices.DeleteFunc(inventory.Names(s.Cluster.KubeMasters), func(name string) bool { return !s.Fleet.Connected(name) })
-	snaps, probes := make([]facts.Snapshot, len(names)), map[string]facts.Snapshot{}
+	snaps, probes := make([]probe.Snapshot, len(names)), map[string]probe.Snapshot{}
 	errs := s.Fleet.Each(names, func(i int, name string) (err error) {
 		snaps[i], err = s.Probe(ctx, name, identity.RecoveryScope())
 		return err

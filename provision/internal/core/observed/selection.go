@@ -5,7 +5,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/versions"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
@@ -15,7 +15,7 @@ type Selection struct {
 	// Hosts are the hosts and BIG-IPs to connect to and probe, that is, to read the state of.
 	Hosts []inventory.Host
 	// ReadOnAll and ReadOnMasters are added to the probes. They cost no further round trip.
-	ReadOnAll, ReadOnMasters facts.Scope
+	ReadOnAll, ReadOnMasters probe.Scope
 	// SkipUnreachable means that unreachable hosts do not decide the exit code, and are no work for the next run.
 	SkipUnreachable bool
 

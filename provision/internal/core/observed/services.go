@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // dnsPort is the port of the cluster's DNS Service, which every cluster has and whose pods run on several hosts.
@@ -18,14 +18,14 @@ func (c *collector) askServices(ctx context.Context) (record func()) {
 		return func() {}
 	}
 	to := netip.AddrPortFrom(c.Cluster.DNSAddress(), dnsPort)
-	found := make([]facts.Connections, len(c.Cluster.BigIPs))
+	found := make([]probe.Connections, len(c.Cluster.BigIPs))
 	var asked sync.WaitGroup
 	for i, f5 := range c.Cluster.BigIPs {
 		if _, probed := c.Probes[f5.Name]; probed {
 			asked.Go(func() {
 				var err error
-				if found[i], err = facts.Connect(ctx, c.Fleet.Reader(f5.Name), to); err != nil {
-					found[i] = facts.Connections{To: to, Err: err}
+				if found[i], err = probe.Connect(ctx, c.Fleet.Reader(f5.Name), to); err != nil {
+					found[i] = probe.Connections{To: to, Err: err}
 				}
 			})
 		}

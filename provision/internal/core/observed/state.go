@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // State is the state of the hosts, the Kubernetes API and etcd, as read by one call of Collect.
@@ -31,7 +31,7 @@ type State struct {
 	// Probes holds the state read from each host and BIG-IP, including machines being removed that the
 	// inventory does not list. Unreachable holds the errors of those that could not be read, and a *LeftOutError
 	// for each that must not be changed.
-	Probes      map[string]facts.Snapshot
+	Probes      map[string]probe.Snapshot
 	Unreachable map[string]error
 
 	Access   *cluster.Client // cluster client; remains usable after Collect

@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/health"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // askUnits asks the active units of all hosts whether they work. The function that it returns waits for them, and adds
@@ -17,7 +17,7 @@ func (c *collector) askUnits(ctx context.Context) (record func()) {
 		return func() {}
 	}
 	var hosts []inventory.Host
-	var probes []facts.Snapshot
+	var probes []probe.Snapshot
 	for _, h := range c.Cluster.Hosts() {
 		if snap, probed := c.Probes[h.Name]; probed {
 			hosts, probes = append(hosts, h), append(probes, snap)

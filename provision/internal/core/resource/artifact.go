@@ -13,7 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/artifact/fanout"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -65,8 +65,8 @@ func (a Artifact) Large() bool { return true }
 func (a Artifact) dir() string { return under(OptDir, a.Component) }
 
 // Scope returns what must be read from the host for Observe: the component's directory.
-func (a Artifact) Scope() facts.Scope {
-	s := facts.Scope{Trees: []string{a.dir()}}
+func (a Artifact) Scope() probe.Scope {
+	s := probe.Scope{Trees: []string{a.dir()}}
 	if a.Verify {
 		s.Digested = s.Trees
 	}
@@ -91,7 +91,7 @@ func (a Artifact) Observe(_ context.Context, seen Observation) (plan.State, erro
 
 // state returns the state of an installed version. It compares the files with record.drover, which the installation
 // wrote: the digest of the release file on the first line, then one recordLine per file.
-func (a Artifact) state(snap facts.Snapshot, version string) plan.State {
+func (a Artifact) state(snap probe.Snapshot, version string) plan.State {
 	s := plan.State{"version": version}
 	record := snap.Texts[under(a.dir(), version, "record.drover")]
 	archive, rest, _ := strings.Cut(record, "\n")

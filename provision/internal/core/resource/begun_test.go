@@ -17,7 +17,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/engine"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
 )
@@ -127,10 +127,10 @@ func (m *machine) WriteFiles(_ context.Context, files []host.File) error {
 	return nil
 }
 
-func (m *machine) look(context.Context, string, facts.Scope) (facts.Snapshot, error) {
-	unit := facts.Unit{Load: "loaded", Active: strings.TrimSpace(m.read("active")), Enabled: "enabled", Proxy: m.read("id") == m.proxy}
-	return facts.Snapshot{
-		Units: map[string]facts.Unit{server: unit},
+func (m *machine) look(context.Context, string, probe.Scope) (probe.Snapshot, error) {
+	unit := probe.Unit{Load: "loaded", Active: strings.TrimSpace(m.read("active")), Enabled: "enabled", Proxy: m.read("id") == m.proxy}
+	return probe.Snapshot{
+		Units: map[string]probe.Unit{server: unit},
 		Texts: map[string]string{resource.StartedDir + "/" + record: m.read(record)},
 	}, nil
 }
@@ -165,12 +165,12 @@ func (m *machine) apply(input string) report.Report {
 	}
 	all, have := map[plan.ID]resource.Resource{}, map[plan.ID]plan.State{}
 	var items []plan.Item
-	snap, err := m.look(m.t.Context(), "m1", facts.Scope{})
+	snap, err := m.look(m.t.Context(), "m1", probe.Scope{})
 	for _, r := range []resource.Resource{file, unit} {
 		item := r.Item()
 		items, all[item.ID] = append(items, item), r
 		if err == nil {
-			have[item.ID], err = r.Observe(m.t.Context(), resource.Observation{Hosts: map[string]facts.Snapshot{"m1": snap}})
+			have[item.ID], err = r.Observe(m.t.Context(), resource.Observation{Hosts: map[string]probe.Snapshot{"m1": snap}})
 		}
 	}
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -111,9 +111,8 @@ func (c factContent) text() ([]byte, error) {
 	return append(text, '\n'), err
 }
 
-// Scope names what must be read from the host for Observe: the fact file. (Package facts is drover's own
-// inspection of hosts, not Facter.)
-func (f Fact) Scope() facts.Scope { return facts.Scope{Paths: []string{FactPath}} }
+// Scope names what must be read from the host for Observe: the fact file.
+func (f Fact) Scope() probe.Scope { return probe.Scope{Paths: []string{FactPath}} }
 
 // Observe returns the content, mode and owner of the fact.
 func (f Fact) Observe(_ context.Context, seen Observation) (plan.State, error) {

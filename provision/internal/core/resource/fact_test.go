@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -23,14 +23,14 @@ func factOf(contents ...string) Fact {
 
 // seenFact returns the observation of a host with this fact.
 func seenFact(text string, mode fs.FileMode) Observation {
-	snap := facts.Snapshot{Files: map[string]facts.File{}, Texts: map[string]string{FactPath: text}}
-	snap.Files[FactPath] = facts.File{Mode: 0o777 & 0o644, Owner: "root:root", SHA256: "sha256:x"}
+	snap := probe.Snapshot{Files: map[string]probe.File{}, Texts: map[string]string{FactPath: text}}
+	snap.Files[FactPath] = probe.File{Mode: 0o777 & 0o644, Owner: "root:root", SHA256: "sha256:x"}
 	if mode != 0 {
 		f := snap.Files[FactPath]
 		f.Mode = mode
 		snap.Files[FactPath] = f
 	}
-	return Observation{Hosts: map[string]facts.Snapshot{"n": snap}}
+	return Observation{Hosts: map[string]probe.Snapshot{"n": snap}}
 }
 
 func written(t *testing.T, f Fact) string {
@@ -107,7 +107,7 @@ func TestFactChangedByOthers(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, have, err)
 		}
 	}
-	have, err := f.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{"n": {}}})
+	have, err := f.Observe(t.Context(), Observation{Hosts: map[string]probe.Snapshot{"n": {}}})
 	if have != nil || err != nil {
 		t.Errorf("nothing is there: %v, %v", have, err)
 	}

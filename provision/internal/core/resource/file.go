@@ -8,7 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -43,7 +43,7 @@ func (f File) Item() plan.Item {
 }
 
 // Scope returns the path of the file.
-func (f File) Scope() facts.Scope { return facts.Scope{Paths: []string{f.Path}} }
+func (f File) Scope() probe.Scope { return probe.Scope{Paths: []string{f.Path}} }
 
 // Observe returns the digest, mode and owner of the file.
 func (f File) Observe(_ context.Context, seen Observation) (plan.State, error) {
@@ -68,7 +68,7 @@ func (f File) Apply(ctx context.Context, w Env, c plan.Change) error { return wr
 
 // fileState returns the digest, mode and owner of the file at path p, or nil if it is absent. For a directory, a
 // symbolic link or a file too large to have been hashed, "content" is a description, which matches no digest.
-func fileState(snap facts.Snapshot, p string) (plan.State, error) {
+func fileState(snap probe.Snapshot, p string) (plan.State, error) {
 	if _, dir := snap.Dirs[p]; dir {
 		return plan.State{"content": "a directory"}, nil
 	}
@@ -101,7 +101,7 @@ func (d Dir) Item() plan.Item {
 }
 
 // Scope returns the path of the directory.
-func (d Dir) Scope() facts.Scope { return facts.Scope{Paths: []string{d.Path}} }
+func (d Dir) Scope() probe.Scope { return probe.Scope{Paths: []string{d.Path}} }
 
 // Observe returns the mode of the directory.
 func (d Dir) Observe(_ context.Context, seen Observation) (plan.State, error) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -44,7 +44,7 @@ func (g Gate) Item() plan.Item {
 }
 
 // Scope is empty: a gate reads nothing on a host.
-func (g Gate) Scope() facts.Scope { return facts.Scope{} }
+func (g Gate) Scope() probe.Scope { return probe.Scope{} }
 
 // checkLimit limits one check of a condition.
 const checkLimit = 15 * time.Second
@@ -107,7 +107,7 @@ type Step struct {
 	// IsLarge means that Perform takes long because of the size of its data.
 	IsLarge bool
 	// Reads lists what must be read from the host for ReadState.
-	Reads facts.Scope
+	Reads probe.Scope
 	// ReadState returns the current state, which is compared with Want.
 	ReadState func(ctx context.Context, seen Observation) (plan.State, error)
 	// Perform makes the change.
@@ -142,7 +142,7 @@ func (s Step) Item() plan.Item {
 }
 
 // Scope returns what ReadState needs from the host.
-func (s Step) Scope() facts.Scope { return s.Reads }
+func (s Step) Scope() probe.Scope { return s.Reads }
 
 // ChangesNothing reports whether the step leaves the host unchanged.
 func (s Step) ChangesNothing() bool { return s.OnlyWaits }

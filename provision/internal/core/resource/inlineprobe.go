@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // InlineProbe is a probe (a read-only script that reports a host's state) appended to the last command of a
@@ -27,7 +27,7 @@ func (w Env) RunLast(ctx context.Context, h host.Writer, script host.Code, limit
 	}
 	res, err := h.Run(ctx, host.Script{Text: text, Limit: limit}.Cmd())
 	if w.InlineProbe != nil && err == nil {
-		res.Stdout, w.InlineProbe.Output = facts.Printed(res.Stdout)
+		res.Stdout, w.InlineProbe.Output = probe.Printed(res.Stdout)
 	}
 	return res, err
 }
@@ -40,7 +40,7 @@ func (w Env) WriteLast(ctx context.Context, h host.Writer, files ...host.File) e
 	}
 	out, err := also.WriteFilesThen(ctx, files, w.InlineProbe.Script)
 	if err == nil {
-		_, w.InlineProbe.Output = facts.Printed(out)
+		_, w.InlineProbe.Output = probe.Printed(out)
 	}
 	return err
 }

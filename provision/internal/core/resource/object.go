@@ -16,7 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -83,7 +83,7 @@ func ContentOf(value any) string {
 }
 
 // Scope is empty: an object is not read on a host.
-func (o Object) Scope() facts.Scope { return facts.Scope{} }
+func (o Object) Scope() probe.Scope { return probe.Scope{} }
 
 // Observe asks the API what an apply would change.
 func (o Object) Observe(ctx context.Context, seen Observation) (plan.State, error) {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/ospackage"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -36,8 +36,8 @@ func (p Packages) Item() plan.Item {
 }
 
 // Scope returns the commands to look for on the host, by which Observe recognizes the packages.
-func (p Packages) Scope() facts.Scope {
-	return facts.Scope{Commands: ospackage.Commands(p.Packages)}
+func (p Packages) Scope() probe.Scope {
+	return probe.Scope{Commands: ospackage.Commands(p.Packages)}
 }
 
 // Observe returns which packages are installed.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/ospackage"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -22,7 +22,7 @@ var somePackages = Packages{Host: "n1", Packages: []ospackage.Package{
 
 // Packages are recognized by their programs.
 func TestPackagesAreObserved(t *testing.T) {
-	have, err := somePackages.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{"n1": {Commands: map[string]bool{"nft": true}}}})
+	have, err := somePackages.Observe(t.Context(), Observation{Hosts: map[string]probe.Snapshot{"n1": {Commands: map[string]bool{"nft": true}}}})
 	want := plan.State{"nftables": "installed", "haproxy": "missing", "conntrack": "missing"}
 	if d := cmp.Diff(want, have); err != nil || d != "" {
 		t.Errorf("%v\n%s", err, d)

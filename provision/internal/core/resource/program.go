@@ -14,7 +14,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact/fanout"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -66,7 +66,7 @@ func (p Program) Item() plan.Item {
 func (Program) Large() bool { return true }
 
 // Scope returns the program's directory.
-func (p Program) Scope() facts.Scope { return p.artifact().Scope() }
+func (p Program) Scope() probe.Scope { return p.artifact().Scope() }
 
 // UploadPath returns the file that an interrupted installation may leave.
 func (p Program) UploadPath() string { return p.artifact().uploadPath() }

@@ -10,7 +10,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/artifact/fanout"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -20,7 +20,7 @@ type Resource interface {
 	// Item returns the wanted state for the plan. It does no I/O and has no side effects.
 	Item() plan.Item
 	// Scope returns what Observe reads on the item's host.
-	Scope() facts.Scope
+	Scope() probe.Scope
 	// Observe returns the current state. It changes nothing.
 	Observe(ctx context.Context, seen Observation) (plan.State, error)
 	// Apply establishes the wanted state. It is only called for a pending change.
@@ -82,7 +82,7 @@ func write(ctx context.Context, w Env, r FileSet, c plan.Change) error {
 
 // Observation is the input of Resource.Observe: the facts collected from each host, and access to the cluster.
 type Observation struct {
-	Hosts map[string]facts.Snapshot
+	Hosts map[string]probe.Snapshot
 	// Cluster is a client of the cluster. It returns ErrNoCluster while there is none.
 	Cluster *cluster.Client
 }
@@ -128,7 +128,7 @@ func (w Env) Host(name string) (host.Writer, error) {
 }
 
 // snapshot returns the facts of the host that an ID belongs to.
-func (s Observation) snapshot(id plan.ID) (facts.Snapshot, error) {
+func (s Observation) snapshot(id plan.ID) (probe.Snapshot, error) {
 	snap, ok := s.Hosts[id.Host()]
 	if !ok {
 		return snap, fmt.Errorf("%s: its host was not probed", id)

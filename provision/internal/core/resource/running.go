@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -20,12 +20,12 @@ const rulesGone = "its rules are gone from the kernel"
 
 // Flaw returns what is wrong with an active unit that a restart mends, such as "it runs /usr/bin/kubelet", or "".
 // A restart does not help while a drop-in replaces the unit's command.
-func (u Unit) Flaw(snap facts.Snapshot) string {
+func (u Unit) Flaw(snap probe.Snapshot) string {
 	switch r := snap.Running; {
 	case r.Foreign.Overrides(u.Name):
 	case r.Programs[u.Name] != "":
 		return "it runs " + r.Programs[u.Name]
-	case u.Name == manifests.KubeProxyUnit && r.Proxy == facts.RulesMissing:
+	case u.Name == manifests.KubeProxyUnit && r.Proxy == probe.RulesMissing:
 		return rulesGone
 	}
 	return ""
@@ -41,15 +41,15 @@ func (u Unit) awaitProxyRules(ctx context.Context, w Env, c plan.Change) error {
 	if err != nil {
 		return err
 	}
-	return awaitRules(ctx, w, h, "kube-proxy", u.limit(), func(r facts.Running) facts.Rules { return r.Proxy })
+	return awaitRules(ctx, w, h, "kube-proxy", u.limit(), func(r probe.Running) probe.Rules { return r.Proxy })
 }
 
 // awaitRules waits until the probe sees the rules of a program.
-func awaitRules(ctx context.Context, w Env, h host.Reader, program string, limit time.Duration, of func(facts.Running) facts.Rules) error {
+func awaitRules(ctx context.Context, w Env, h host.Reader, program string, limit time.Duration, of func(probe.Running) probe.Rules) error {
 	return wait.For(ctx, wait.Condition{
 		What: "the rules of " + program + " on " + h.Name(), Limit: limit, Every: queryInterval,
 		Check: func(ctx context.Context) error {
-			snap, err := facts.Probe(ctx, h, rulesScope())
+			snap, err := probe.Probe(ctx, h, rulesScope())
 			if err == nil && of(snap.Running).Tool() == "" {
 				err = errors.New("they are not in the kernel")
 			}
@@ -58,17 +58,17 @@ func awaitRules(ctx context.Context, w Env, h host.Reader, program string, limit
 	}, w.Waiting)
 }
 
-func rulesScope() facts.Scope { return facts.Scope{Units: []string{manifests.KubeProxyUnit}} }
+func rulesScope() probe.Scope { return probe.Scope{Units: []string{manifests.KubeProxyUnit}} }
 
 // CalicoRulesID returns the ID of the step that brings Calico's rules back on a host.
 func CalicoRulesID(hostname string) plan.ID { return plan.NewID(hostname, "rules", "calico") }
 
 // WithCalicoRules returns the set with a step for each of its hosts on which Calico's rules are missing. Other hosts
 // get none, so that the plan of a cluster that is well does not grow.
-func (s Set) WithCalicoRules(probes map[string]facts.Snapshot) Set {
+func (s Set) WithCalicoRules(probes map[string]probe.Snapshot) Set {
 	missing := map[plan.ID]bool{}
 	for name, snap := range probes {
-		if snap.Running.Calico == facts.RulesMissing {
+		if snap.Running.Calico == probe.RulesMissing {
 			missing[UnitID(name, manifests.KubeProxyUnit)] = true
 		}
 	}
@@ -95,7 +95,7 @@ func calicoRules(hostname string, needs []plan.ID) Step {
 	return Step{
 		ID: CalicoRulesID(hostname), Needs: needs, Want: want, Reads: rulesScope(),
 		ReadState: func(_ context.Context, seen Observation) (plan.State, error) {
-			if seen.Hosts[hostname].Running.Calico == facts.RulesMissing {
+			if seen.Hosts[hostname].Running.Calico == probe.RulesMissing {
 				return plan.State{"rules": "gone from the kernel"}, nil
 			}
 			return want, nil
@@ -105,11 +105,11 @@ func calicoRules(hostname string, needs []plan.ID) Step {
 			if err != nil {
 				return err
 			}
-			script := host.Whole(host.Header("felix", [2]string{"root", ""}) + facts.FindFelix() + felixScript)
+			script := host.Whole(host.Header("felix", [2]string{"root", ""}) + probe.FindFelix() + felixScript)
 			if _, err := h.Run(ctx, host.Script{Text: script}.Cmd()); err != nil {
 				return err
 			}
-			return awaitRules(ctx, w, h, "Calico", felixLimit, func(r facts.Running) facts.Rules { return r.Calico })
+			return awaitRules(ctx, w, h, "Calico", felixLimit, func(r probe.Running) probe.Rules { return r.Calico })
 		},
 	}
 }

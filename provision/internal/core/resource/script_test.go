@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/sim/hosttest"
 )
@@ -65,7 +65,7 @@ func TestHooksOfAStart(t *testing.T) {
 func TestFelixIsRestarted(t *testing.T) {
 	for iptables, want := range map[string]string{"exit 0": "-HUP 9\n", "exit 1": ""} {
 		hosttest.Programs(t, map[string]string{"iptables": iptables})
-		script := facts.FindFelix() + "felix() { echo 9; }; kill() { echo \"$*\"; }\n" + felixScript
+		script := probe.FindFelix() + "felix() { echo 9; }; kill() { echo \"$*\"; }\n" + felixScript
 		if res, err := (hosttest.Local{}).Probe(t.Context(), host.Script{Text: host.Whole(script)}.Cmd()); err != nil || res.Exit != 0 || string(res.Stdout) != want {
 			t.Errorf("iptables with %s: %q, %v, %v", iptables, res.Stdout, err, res.Err())
 		}

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -30,8 +30,8 @@ func (s Sysctls) Item() plan.Item {
 }
 
 // Scope returns the sysctl keys that must be read from the host for Observe.
-func (s Sysctls) Scope() facts.Scope {
-	return facts.Scope{Sysctls: slices.Sorted(maps.Keys(s.Values))}
+func (s Sysctls) Scope() probe.Scope {
+	return probe.Scope{Sysctls: slices.Sorted(maps.Keys(s.Values))}
 }
 
 // Observe returns the current values. A setting that the kernel lacks is "absent".

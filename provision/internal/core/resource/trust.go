@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/plan"
@@ -45,7 +45,7 @@ func (s Shared) content() string {
 }
 
 // Scope returns the path of the file.
-func (s Shared) Scope() facts.Scope { return facts.Scope{Paths: []string{s.File.Path}} }
+func (s Shared) Scope() probe.Scope { return probe.Scope{Paths: []string{s.File.Path}} }
 
 // Observe returns the state of the file, including whether its content matches the bundle.
 func (s Shared) Observe(_ context.Context, seen Observation) (plan.State, error) {
@@ -102,8 +102,8 @@ func (c Certificate) Item() plan.Item {
 func (c Certificate) authority() pki.Authority { return c.Bundle.Authority(c.Cert.CA) }
 
 // Scope returns the paths of the certificate and its key.
-func (c Certificate) Scope() facts.Scope {
-	return facts.Scope{Paths: []string{c.Cert.Cert.Path, c.Cert.Key.Path}}
+func (c Certificate) Scope() probe.Scope {
+	return probe.Scope{Paths: []string{c.Cert.Cert.Path, c.Cert.Key.Path}}
 }
 
 // Observe returns the properties of the certificate. A malformed certificate is a state that needs

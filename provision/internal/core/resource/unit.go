@@ -12,7 +12,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -96,8 +96,8 @@ func (u Unit) Item() plan.Item {
 
 // Scope returns what must be read from the host for Observe: the unit's state, its file in StartedDir and, in an
 // upgrade, the links to the previous versions of its helpers.
-func (u Unit) Scope() facts.Scope {
-	return facts.Scope{Units: []string{u.Name}, Paths: append(u.helperLinks(), u.startedFile())}
+func (u Unit) Scope() probe.Scope {
+	return probe.Scope{Units: []string{u.Name}, Paths: append(u.helperLinks(), u.startedFile())}
 }
 
 func (u Unit) startedFile() string { return under(StartedDir, u.Name+".drover") }
@@ -172,7 +172,7 @@ func (u Unit) Untried(before plan.State) bool {
 
 // NeverStarted reports whether the unit does not run because no run has started it yet: there is no
 // record of a start, and it is not enabled. If its state is unknown, it may have run.
-func (u Unit) NeverStarted(snap facts.Snapshot) bool {
+func (u Unit) NeverStarted(snap probe.Snapshot) bool {
 	have, told := snap.Units[u.Name]
 	_, recorded := snap.Files[u.startedFile()]
 	return told && have.Active == "inactive" && have.Enabled != "enabled" && !recorded

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -108,7 +108,7 @@ func (u Unit) helperLinks() (paths []string) {
 
 // unfinished reports whether only a "previous" link shows that the unit has to be started: that of a helper, or that of its
 // own program if that was switched forth and back without a start. started is the digest of the inputs of its last start.
-func (u Unit) unfinished(snap facts.Snapshot, started string) bool {
+func (u Unit) unfinished(snap probe.Snapshot, started string) bool {
 	left := func(name string) bool { return snap.Files[under(OptDir, name, "previous")].Link != "" }
 	return u.Upgraded && (slices.ContainsFunc(components(u.Needs), left) || started == u.WithDigest().inputs.digest && slices.ContainsFunc(u.programs(), left))
 }

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -75,11 +75,11 @@ func TestFilesAreVerified(t *testing.T) {
 			}
 			files := func(a Artifact) string {
 				t.Helper()
-				snap, err := facts.Probe(t.Context(), here{top}, a.Scope())
+				snap, err := probe.Probe(t.Context(), here{top}, a.Scope())
 				if err != nil {
 					t.Fatal(err)
 				}
-				s, err := a.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{a.Host: snap}})
+				s, err := a.Observe(t.Context(), Observation{Hosts: map[string]probe.Snapshot{a.Host: snap}})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -124,11 +124,11 @@ func TestRecordIsOfFilesAlone(t *testing.T) {
 					t.Fatal(err)
 				}
 			})
-			snap, err := facts.Probe(t.Context(), here{top}, a.Scope())
+			snap, err := probe.Probe(t.Context(), here{top}, a.Scope())
 			if err != nil {
 				t.Fatal(err)
 			}
-			s, err := a.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{a.Host: snap}})
+			s, err := a.Observe(t.Context(), Observation{Hosts: map[string]probe.Snapshot{a.Host: snap}})
 			if err != nil || s["files"] != "intact" {
 				t.Errorf("%q, %v", s["files"], err)
 			}
@@ -200,15 +200,15 @@ func TestUnverifiedIsNotRead(t *testing.T) {
 		t.Errorf("digested unasked: %v", s.Digested)
 	}
 	sum := fmt.Sprintf("sha256:%x", sha256.Sum256([]byte("x")))
-	snap := facts.Snapshot{
-		Files: map[string]facts.File{
+	snap := probe.Snapshot{
+		Files: map[string]probe.File{
 			OptDir + "/kubelet/current": {Link: "1.37.2"}, OptDir + "/kubelet/1.37.2/kubelet": {Stamp: "s", SHA256: "sha256:other"},
 		},
 		Texts: map[string]string{OptDir + "/kubelet/1.37.2/record.drover": sum + "\ns " + sum[7:] + "  ./kubelet\n"},
 	}
 	for verify, want := range map[bool]string{false: "intact", true: "changed: kubelet"} {
 		a.Verify = verify
-		have, err := a.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{"node-1": snap}})
+		have, err := a.Observe(t.Context(), Observation{Hosts: map[string]probe.Snapshot{"node-1": snap}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -235,7 +235,7 @@ func TestIdleUnits(t *testing.T) {
 func TestReloadingUnitRuns(t *testing.T) {
 	u := Unit{Host: "node-1", Name: "drover-haproxy.service"}
 	for is, want := range map[string]string{"active": "active", "reloading": "active", "activating": "activating", "failed": "failed"} {
-		have, err := u.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{"node-1": {Units: map[string]facts.Unit{u.Name: {Load: "loaded", Active: is}}}}})
+		have, err := u.Observe(t.Context(), Observation{Hosts: map[string]probe.Snapshot{"node-1": {Units: map[string]probe.Unit{u.Name: {Load: "loaded", Active: is}}}}})
 		if err != nil || have["active"] != want {
 			t.Errorf("%s: %q %v, want %q", is, have["active"], err, want)
 		}
@@ -247,7 +247,7 @@ func TestReloadingUnitRuns(t *testing.T) {
 func TestAProxyThatIsGone(t *testing.T) {
 	for verb, want := range map[string]string{"": "active, but with a proxy that is no longer configured", "reload-or-restart": "active"} {
 		u := Unit{Host: "node-1", Name: "kubelet.service", Verb: verb}
-		have, err := u.Observe(t.Context(), Observation{Hosts: map[string]facts.Snapshot{"node-1": {Units: map[string]facts.Unit{u.Name: {Load: "loaded", Active: "active", Proxy: true}}}}})
+		have, err := u.Observe(t.Context(), Observation{Hosts: map[string]probe.Snapshot{"node-1": {Units: map[string]probe.Unit{u.Name: {Load: "loaded", Active: "active", Proxy: true}}}}})
 		if err != nil || have["active"] != want || u.Down(have) {
 			t.Errorf("%q: %q %v, want %q", verb, have["active"], err, want)
 		}

@@ -5,8 +5,8 @@ import (
 	"maps"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // RecordPath is the file on masters that describes the last upgrade. It is written before any program is switched.
@@ -22,12 +22,12 @@ type Record struct {
 }
 
 // RecordOf returns the latest record that a member of the cluster has.
-func RecordOf(c *inventory.Cluster, seen map[string]facts.Snapshot) Record {
+func RecordOf(c *inventory.Cluster, seen map[string]probe.Snapshot) Record {
 	return recordOn(membersOf(c, seen))
 }
 
 // recordOn passes over a damaged record. --back then needs the former version in the inventory.
-func recordOn(members []facts.Snapshot) (latest Record) {
+func recordOn(members []probe.Snapshot) (latest Record) {
 	for _, m := range members {
 		var r Record
 		if text, ok := m.Texts[RecordPath]; ok && json.Unmarshal([]byte(text), &r) == nil && r.Number > latest.Number {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // state is what the members of a cluster have of one component.
@@ -38,7 +38,7 @@ func (s state) others(but string) []string {
 }
 
 // stateOn returns the component's versions on the members. An image counts as upgraded if one of the moves has begun that.
-func (part component) stateOn(members []facts.Snapshot, moves []Move) state {
+func (part component) stateOn(members []probe.Snapshot, moves []Move) state {
 	begun, _ := Step{Moves: moves}.Move(part.name)
 	count, servers := map[string]int{}, []string{}
 	var s state
@@ -82,7 +82,7 @@ func (part component) stateOn(members []facts.Snapshot, moves []Move) state {
 func link(program string) string { return resource.OptDir + "/" + program + "/current" }
 
 // on returns the version on a member, or "" if it is unknown.
-func (part component) on(m facts.Snapshot) string {
+func (part component) on(m probe.Snapshot) string {
 	if part.programs != nil && m.Files[link(part.programs[0])].Link != "" {
 		return m.Files[link(part.programs[0])].Link
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // Request says where `drover upgrade` is to take the cluster.
@@ -61,7 +61,7 @@ func (s Step) Minor() Move {
 
 // NextStep returns the next upgrade on the way from the versions on the hosts to those of the inventory c, or why there
 // is no way. An upgrade that was begun comes first.
-func NextStep(c *inventory.Cluster, seen map[string]facts.Snapshot, r Request) (Step, diag.Problems) {
+func NextStep(c *inventory.Cluster, seen map[string]probe.Snapshot, r Request) (Step, diag.Problems) {
 	members := membersOf(c, seen)
 	record, parts := recordOn(members), components(c)
 	states := make([]state, len(parts))

@@ -5,16 +5,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // member returns a host with programs, given as "kubelet=1.37.2 etcd=3.6.16".
-func member(programs string, last Record) facts.Snapshot {
-	s := facts.Snapshot{Texts: map[string]string{membership.Path: "cluster=c\n", Path: "calico=3.30.1\n"}, Files: map[string]facts.File{}}
+func member(programs string, last Record) probe.Snapshot {
+	s := probe.Snapshot{Texts: map[string]string{membership.Path: "cluster=c\n", Path: "calico=3.30.1\n"}, Files: map[string]probe.File{}}
 	for _, word := range strings.Fields(programs) {
 		program, version, _ := strings.Cut(word, "=")
-		s.Files[link(program)] = facts.File{Link: version}
+		s.Files[link(program)] = probe.File{Link: version}
 	}
 	if last.Number > 0 {
 		s.Texts[RecordPath] = string(last.Text())
@@ -60,7 +60,7 @@ func TestNextStep(t *testing.T) {
 		v := strings.Fields(test.inventory)
 		c := load(t, fmt.Sprintf("etcd { version = %q }\ncontainerd { version = %q }\ncalico { version = %q }\n", v[1], v[2], v[3]))
 		c.Kubernetes, c.Where.Attrs["kubernetes"] = v[0], c.Where.Block
-		step, problems := NextStep(c, map[string]facts.Snapshot{"m1": member(test.master, test.last), "n1": member(test.node, Record{})}, test.request)
+		step, problems := NextStep(c, map[string]probe.Snapshot{"m1": member(test.master, test.last), "n1": member(test.node, Record{})}, test.request)
 		got := List(step.Moves) + "; " + List(step.Later)
 		if problems != nil && !strings.Contains(problems.Error(), test.want) || problems == nil && got != test.want {
 			t.Errorf("%s: %q, %v", name, got, problems)
@@ -84,7 +84,7 @@ func TestBegun(t *testing.T) {
 	} {
 		c := load(t, "runc { version = \"1.0.1\" }\n")
 		c.Kubernetes, c.Where.Attrs["kubernetes"] = "1.37.2", c.Where.Block
-		step, problems := NextStep(c, map[string]facts.Snapshot{"m1": member(test.master, test.last), "n1": member(test.node, Record{})}, Request{})
+		step, problems := NextStep(c, map[string]probe.Snapshot{"m1": member(test.master, test.last), "n1": member(test.node, Record{})}, Request{})
 		if problems != nil || step.Begun != test.want {
 			t.Errorf("%s: %+v, %v", name, step, problems)
 		}
@@ -96,7 +96,7 @@ func TestMinorOfCalico(t *testing.T) {
 	c := load(t, "calico { version = \"3.31.0\" }\n")
 	begun := Record{}.With(Step{Moves: []Move{{Calico, "3.30.1", "3.31.0"}}})
 	for want, last := range map[string]Record{"3.30.1": {}, "3.31.0": begun} {
-		if kept, _ := Keep(c, map[string]facts.Snapshot{"m1": member("", last)}, Command{}); kept.Calico.Version != want {
+		if kept, _ := Keep(c, map[string]probe.Snapshot{"m1": member("", last)}, Command{}); kept.Calico.Version != want {
 			t.Errorf("after %v: %s", last.Moves, kept.Calico.Version)
 		}
 	}

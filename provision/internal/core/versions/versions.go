@@ -9,8 +9,8 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // Path is the file on masters that records the versions of components that run from images. It is written once they all run. Its
@@ -18,8 +18,8 @@ import (
 const Path = membership.Dir + "/versions.drover"
 
 // Scope returns the paths to probe: the versions file, the record of the last upgrade, and each program's "current" symlink.
-func Scope() facts.Scope {
-	s := facts.Scope{Paths: []string{Path, RecordPath}}
+func Scope() probe.Scope {
+	s := probe.Scope{Paths: []string{Path, RecordPath}}
 	for _, part := range components(&inventory.Cluster{}) {
 		for _, program := range part.programs {
 			s.Paths = append(s.Paths, link(program))
@@ -99,7 +99,7 @@ type Command struct {
 // the inventory does not set, is the one that the cluster has. It returns c itself if there is no cluster yet or nothing differs.
 // A tie between versions that the inventory does not resolve is an error, and so is an upgrade that cannot be made. Warnings list
 // the versions that need another command.
-func Keep(c *inventory.Cluster, seen map[string]facts.Snapshot, command Command) (*inventory.Cluster, diag.Problems) {
+func Keep(c *inventory.Cluster, seen map[string]probe.Snapshot, command Command) (*inventory.Cluster, diag.Problems) {
 	members := membersOf(c, seen)
 	if len(members) == 0 {
 		return c, nil
@@ -197,7 +197,7 @@ func (part component) example(version string) string {
 }
 
 // membersOf returns what was probed on the hosts that are members of the cluster.
-func membersOf(c *inventory.Cluster, seen map[string]facts.Snapshot) (members []facts.Snapshot) {
+func membersOf(c *inventory.Cluster, seen map[string]probe.Snapshot) (members []probe.Snapshot) {
 	for _, h := range c.Hosts() {
 		if IsMember(c, seen[h.Name]) {
 			members = append(members, seen[h.Name])
@@ -208,14 +208,14 @@ func membersOf(c *inventory.Cluster, seen map[string]facts.Snapshot) (members []
 
 // IsMember reports whether a host belongs to the cluster, according to the membership file that drover wrote
 // there.
-func IsMember(c *inventory.Cluster, host facts.Snapshot) bool {
+func IsMember(c *inventory.Cluster, host probe.Snapshot) bool {
 	text, noted := host.Texts[membership.Path]
 	return noted && membership.Parse(text).Cluster == c.Name
 }
 
 // Installed returns the version and the release digest of a program on a host. program is the name of its
 // install directory. Both results are empty if it is not installed.
-func Installed(host facts.Snapshot, program string) (version, digest string) {
+func Installed(host probe.Snapshot, program string) (version, digest string) {
 	dir := resource.OptDir + "/" + program
 	version = host.Files[dir+"/current"].Link
 	digest, _, _ = strings.Cut(host.Texts[dir+"/"+version+"/record.drover"], "\n")
@@ -224,19 +224,19 @@ func Installed(host facts.Snapshot, program string) (version, digest string) {
 
 // Interrupted reports whether an upgrade on the host stopped after switching a program to a new version, but
 // before that version ran successfully.
-func Interrupted(c *inventory.Cluster, host facts.Snapshot) bool {
+func Interrupted(c *inventory.Cluster, host probe.Snapshot) bool {
 	return slices.ContainsFunc(slices.Concat(artifact.NodeReleases(c), artifact.MasterReleases(c)), func(r artifact.Release) bool {
 		return Untried(host, r.Component)
 	})
 }
 
 // Previous returns the version that an Untried program is switched back to if it fails, or "".
-func Previous(host facts.Snapshot, program string) string {
+func Previous(host probe.Snapshot, program string) string {
 	return host.Files[resource.OptDir+"/"+program+"/previous"].Link
 }
 
 // Untried reports whether a program on the host was switched to a version that has yet to run successfully.
-func Untried(host facts.Snapshot, program string) bool {
+func Untried(host probe.Snapshot, program string) bool {
 	_, left := host.Files[resource.OptDir+"/"+program+"/previous"]
 	return left
 }

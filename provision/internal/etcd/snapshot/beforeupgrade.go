@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // BeforeUpgradeDir has the snapshot from before the last upgrade. Pruning leaves it alone.
@@ -30,12 +30,12 @@ func KeepBeforeUpgrade(ctx context.Context, master Runner, t Taken) error {
 
 // BeforeUpgrade returns the snapshot from before the last upgrade, or nil. masters are probes with Scope. It does not
 // matter whether the clock of that upgrade was right.
-func BeforeUpgrade(masters []facts.Snapshot) *Kept {
+func BeforeUpgrade(masters []probe.Snapshot) *Kept {
 	return newestIn(BeforeUpgradeDir, masters, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC))
 }
 
 // Before returns a snapshot that a master has from before a time, or nil: the newest of the ordinary ones, or else that
 // of the last upgrade.
-func Before(master facts.Snapshot, t time.Time) *Kept {
-	return cmp.Or(newestIn(Dir, []facts.Snapshot{master}, t), newestIn(BeforeUpgradeDir, []facts.Snapshot{master}, t))
+func Before(master probe.Snapshot, t time.Time) *Kept {
+	return cmp.Or(newestIn(Dir, []probe.Snapshot{master}, t), newestIn(BeforeUpgradeDir, []probe.Snapshot{master}, t))
 }

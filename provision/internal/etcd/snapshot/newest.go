@@ -4,7 +4,7 @@ import (
 	"path"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // Kept is a snapshot that a master has.
@@ -14,13 +14,13 @@ type Kept struct {
 }
 
 // Scope is what a probe of a master has to read for Newest. With the slash, it follows a link to another disk.
-func Scope() facts.Scope { return facts.Scope{Trees: []string{Dir + "/"}} }
+func Scope() probe.Scope { return probe.Scope{Trees: []string{Dir + "/"}} }
 
 // Newest returns the newest snapshot that the probes of masters show, or nil. Like a Timer, it ignores those from the
 // future.
-func Newest(masters []facts.Snapshot, now time.Time) *Kept { return newestIn(Dir, masters, now) }
+func Newest(masters []probe.Snapshot, now time.Time) *Kept { return newestIn(Dir, masters, now) }
 
-func newestIn(in string, masters []facts.Snapshot, now time.Time) (newest *Kept) {
+func newestIn(in string, masters []probe.Snapshot, now time.Time) (newest *Kept) {
 	for _, m := range masters {
 		for name := range m.Files {
 			dir, file := path.Split(name)

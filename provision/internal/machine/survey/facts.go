@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/machine/foreign"
+	"github.com/droverctl/drover/provision/internal/machine/interference"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
@@ -63,7 +63,7 @@ type Facts struct {
 	SystemdError string `json:"systemd_error,omitempty"`
 
 	// Foreign are the drop-ins and firewall policies of others that may get in the way.
-	Foreign foreign.Settings `json:"foreign,omitzero"`
+	Foreign interference.Settings `json:"foreign,omitzero"`
 	// FlushedBy is the file of an enabled nftables.service, if it deletes all rules.
 	FlushedBy string `json:"rules_flushed_by,omitempty"`
 
@@ -95,7 +95,7 @@ type Interface struct {
 }
 
 // Route is a line of the main routing table.
-type Route = foreign.Route
+type Route = interference.Route
 
 // Listener is a listening TCP socket and its process.
 type Listener struct {

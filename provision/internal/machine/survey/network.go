@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/foreign"
+	"github.com/droverctl/drover/provision/internal/machine/interference"
 )
 
 // This file parses the output of ip(8).
@@ -73,7 +73,7 @@ func (p *parser) address(line string) error {
 func ParseRoutes(text string) ([]Route, error) {
 	all := []Route{}
 	err := host.EachLine(strings.ReplaceAll(text, "\n\t", " "), func(line string) error {
-		r, ok := foreign.ParseRoute(strings.Fields(line))
+		r, ok := interference.ParseRoute(strings.Fields(line))
 		if !ok {
 			return fmt.Errorf("line %q", line)
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/foreign"
+	"github.com/droverctl/drover/provision/internal/machine/interference"
 	"github.com/droverctl/drover/provision/internal/machine/listener"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
@@ -43,8 +43,8 @@ func (s Scope) script(nested host.Code) host.Code {
 	list := func(words []string) string { return strings.Join(words, " ") }
 	return host.Header("survey", [][2]string{
 		{"commands", list(s.Commands)}, {"units", list(s.Units)}, {"names", list(s.Names)}, {"files", list(s.Files)},
-		{"authorities", list(authorities())}, {"marker", marker}, {"root", ""}, foreign.Watched(), {"nested", string(nested)},
-	}...) + host.RunNested() + ListenersScript() + foreign.OursScript() + foreign.DropInsScript() + foreign.FirewallScript() +
+		{"authorities", list(authorities())}, {"marker", marker}, {"root", ""}, interference.Watched(), {"nested", string(nested)},
+	}...) + host.RunNested() + ListenersScript() + interference.OursScript() + interference.DropInsScript() + interference.FirewallScript() +
 		sudoScript + storageScript + systemScript + script
 }
 

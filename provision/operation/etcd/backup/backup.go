@@ -19,7 +19,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	archive "github.com/droverctl/drover/provision/internal/etcd/backup"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/operation"
 )
@@ -94,7 +94,7 @@ type backingUp struct {
 // findSources finds the master with the keys and, for BeforeUpgrade, the snapshot. It leaves out the masters that do not
 // show that they belong to the cluster, so that both are of the same one.
 func (b *backingUp) findSources(c *inventory.Cluster) (err error) {
-	m, seen := b.masters, map[string]facts.Snapshot{}
+	m, seen := b.masters, map[string]probe.Snapshot{}
 	if len(m.usable) == 0 {
 		return errors.New("none of the masters that were reached can be used")
 	}
@@ -103,7 +103,7 @@ func (b *backingUp) findSources(c *inventory.Cluster) (err error) {
 			m.leftOut[probe.Host] = fmt.Errorf("%s has not joined the cluster", probe.Host)
 		}
 	}
-	m.usable = slices.DeleteFunc(m.usable, func(probe facts.Snapshot) bool { return m.leftOut[probe.Host] != nil })
+	m.usable = slices.DeleteFunc(m.usable, func(probe probe.Snapshot) bool { return m.leftOut[probe.Host] != nil })
 	if b.caHolder, err = identity.CAHolder(c, seen); err != nil || !b.BeforeUpgrade {
 		return err
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -90,7 +90,7 @@ func once(name string, perform func(context.Context, resource.Env) error) *opera
 
 // masters says on which masters a snapshot may be taken.
 type masters struct {
-	usable []facts.Snapshot // their probes, in the inventory's order
+	usable []probe.Snapshot // their probes, in the inventory's order
 	// leftOut has the error of each of the others. Those that answer still store the fleet's lock, so this is not
 	// Proposal.Unreachable.
 	leftOut map[string]error

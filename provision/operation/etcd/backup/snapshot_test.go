@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/operation"
 )
 
@@ -19,12 +19,12 @@ import (
 func withMasters(names ...string) operation.Input {
 	in := operation.Input{
 		Cluster: &inventory.Cluster{Name: "c"}, Unreachable: map[string]error{},
-		Observed: &observed.State{Result: identity.Result{Phase: identity.Existing}, Probes: map[string]facts.Snapshot{}},
+		Observed: &observed.State{Result: identity.Result{Phase: identity.Existing}, Probes: map[string]probe.Snapshot{}},
 	}
 	for i, name := range names {
 		at := netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)})
 		in.Cluster.KubeMasters = append(in.Cluster.KubeMasters, inventory.Host{Name: name, Role: inventory.RoleMaster, Address: at})
-		in.Observed.Probes[name] = facts.Snapshot{Host: name, Address: at}
+		in.Observed.Probes[name] = probe.Snapshot{Host: name, Address: at}
 	}
 	return in
 }
@@ -33,7 +33,7 @@ func TestNoSnapshotOfDoubtfulMasters(t *testing.T) {
 	in := withMasters("away", "moved", "returned", "well")
 	delete(in.Observed.Probes, "away")
 	in.Unreachable["away"] = errors.New("no route")
-	in.Observed.Probes["moved"] = facts.Snapshot{Host: "moved", Address: netip.MustParseAddr("10.9.9.9")}
+	in.Observed.Probes["moved"] = probe.Snapshot{Host: "moved", Address: netip.MustParseAddr("10.9.9.9")}
 	in.Observed.Etcd.Recovery.Returned = []string{"returned"}
 	m, err := mastersOf(in)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/etcd/backup"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/etcd/recovery/restore"
@@ -98,7 +98,7 @@ func (o Operation) source() string {
 func (o Operation) Select(c *inventory.Cluster, _ *observed.State) observed.Selection {
 	s := observed.Selection{
 		Hosts: c.Hosts(), Lost: o.Lost, SkipUnreachable: true,
-		ReadOnAll: facts.Scope{Paths: []string{manifests.HAProxyConfigPath, identity.KubeletCert}}, ReadOnMasters: observed.BrokenScope(),
+		ReadOnAll: probe.Scope{Paths: []string{manifests.HAProxyConfigPath, identity.KubeletCert}}, ReadOnMasters: observed.BrokenScope(),
 	}
 	if o.From != nil {
 		s.GivenKeys, s.Targets = o.From.file.Keys, map[string]bool{o.target(c): true}

@@ -18,8 +18,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/etcd/backup"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/operation"
@@ -29,10 +29,10 @@ import (
 // world returns what is read of a cluster with a node, and a master m1, m2… for each letter: "d" has etcd's data and
 // answers without a leader, "s" has them and has stopped, "e" is empty, and "-" is gone. Later masters have more of the log.
 func world(o Operation, masters string) (*planner, operation.Input) {
-	c, s := &inventory.Cluster{Name: "prod"}, &observed.State{UID: "u", Probes: map[string]facts.Snapshot{}}
+	c, s := &inventory.Cluster{Name: "prod"}, &observed.State{UID: "u", Probes: map[string]probe.Snapshot{}}
 	c.Etcd.Version = "3.6.16"
 	p, r, unreachable := &planner{Operation: o, listed: c}, &s.Etcd.Recovery, map[string]error{}
-	member := func() facts.Snapshot { return facts.Snapshot{Texts: map[string]string{membership.Path: "uid=u\n"}} }
+	member := func() probe.Snapshot { return probe.Snapshot{Texts: map[string]string{membership.Path: "uid=u\n"}} }
 	c.KubeNodes, s.Probes["n1"] = []inventory.Host{{Name: "n1", Role: inventory.RoleNode}}, member()
 	for i, kind := range masters {
 		m := inventory.Host{Name: fmt.Sprint("m", i+1), Role: inventory.RoleMaster, Address: netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)})}
@@ -49,11 +49,11 @@ func world(o Operation, masters string) (*planner, operation.Input) {
 				unreachable[m.Name] = status.Err
 			}
 		case 'e':
-			s.Probes[m.Name] = facts.Snapshot{}
+			s.Probes[m.Name] = probe.Snapshot{}
 		default:
-			probe := member()
-			probe.Dirs = map[string]facts.File{manifests.EtcdDataDir + "/member/wal": {}}
-			s.Probes[m.Name] = probe
+			probed := member()
+			probed.Dirs = map[string]probe.File{manifests.EtcdDataDir + "/member/wal": {}}
+			s.Probes[m.Name] = probed
 		}
 	}
 	r.LeftOut = o.Lost
@@ -103,7 +103,7 @@ func TestRefusals(t *testing.T) {
 		{from("prod", "3.7.0"), "eee", nil, "made by etcd 3.7, and m1 would run etcd 3.6.16"},
 		{from("prod", "3.4.0"), "eee", nil, "made by etcd 3.4"},
 		{from("prod", "3.5.0"), "eee", func(_ *planner, s *observed.State) { // the minor version before is accepted, as in an upgrade
-			s.Probes["m1"] = facts.Snapshot{Files: map[string]facts.File{trust.Files()[1].Path: {SHA256: "sha256:newer"}}}
+			s.Probes["m1"] = probe.Snapshot{Files: map[string]probe.File{trust.Files()[1].Path: {SHA256: "sha256:newer"}}}
 		}, "a key is never overwritten"},
 	} {
 		t.Run(tt.want, func(t *testing.T) {
@@ -153,9 +153,9 @@ func TestBackupFromBeforeARotation(t *testing.T) {
 	o.From.file.Keys = keys
 	read, in := world(o, "s")
 	key := pki.EncryptionFile()
-	probe := in.Observed.Probes["m1"]
-	probe.Files = map[string]facts.File{key.Path: {SHA256: "sha256:newer"}}
-	in.Observed.Probes["m1"] = probe
+	probed := in.Observed.Probes["m1"]
+	probed.Files = map[string]probe.File{key.Path: {SHA256: "sha256:newer"}}
+	in.Observed.Probes["m1"] = probed
 	r := recovering{planner: *read, in: in, survivor: in.Cluster.KubeMasters[0], p: &operation.Proposal{}}
 	if err := r.checkBackup(); err != nil {
 		t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/versions"
 	"github.com/droverctl/drover/provision/internal/etcd"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
@@ -179,7 +179,7 @@ func (r *recovering) checkBackup() error {
 }
 
 // otherKey returns the path of a key or CA that differs between a master and the backup, or "".
-func (b *Backup) otherKey(master facts.Snapshot) string {
+func (b *Backup) otherKey(master probe.Snapshot) string {
 	for _, f := range trust.Files() {
 		if have := master.Files[f.Path].SHA256; have != "" && have != b.file.Keys.Digest(f.Path) {
 			return f.Path

@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -76,7 +76,7 @@ func (t through) DialContext(ctx context.Context, network, addr string) (net.Con
 
 // send sends the backup's snapshot, if there is one, unless the survivor's data are set aside already.
 func (r *recovering) send(ctx context.Context, survivor host.Writer) (aside bool, err error) {
-	now, err := facts.Probe(ctx, survivor, facts.Scope{Paths: []string{r.member.Before()}})
+	now, err := probe.Probe(ctx, survivor, probe.Scope{Paths: []string{r.member.Before()}})
 	if _, aside = now.Dirs[r.member.Before()]; err != nil || aside || r.From == nil {
 		return aside, err
 	}

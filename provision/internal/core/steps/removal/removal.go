@@ -17,7 +17,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/steps/voting"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -195,7 +195,7 @@ func (in Inputs) routesWithdrawn(n Node, f5 inventory.BigIP, needs ...plan.ID) r
 		ID: plan.NewID(f5.Name, "withdrawn", n.Name), Needs: needs, Condition: true, OnlyWaits: true,
 		Want: plan.State{"service routes": "none by way of it"},
 		ReadState: func(_ context.Context, seen resource.Observation) (plan.State, error) {
-			text, err := state(seen.Hosts[f5.Name].Texts[facts.Routes])
+			text, err := state(seen.Hosts[f5.Name].Texts[probe.Routes])
 			if err != nil {
 				return nil, err
 			}
@@ -209,11 +209,11 @@ func (in Inputs) routesWithdrawn(n Node, f5 inventory.BigIP, needs ...plan.ID) r
 			return wait.For(ctx, wait.Condition{
 				What: fmt.Sprintf("%s to have no service route by way of %s", f5.Name, n.Name), Limit: withdrawLimit, Every: time.Second,
 				Check: func(ctx context.Context) error {
-					snap, err := facts.RoutingShell(ctx, shell)
+					snap, err := probe.RoutingShell(ctx, shell)
 					if err != nil {
 						return err
 					}
-					text, err := state(snap.Texts[facts.Routes])
+					text, err := state(snap.Texts[probe.Routes])
 					if err == nil && text != "none by way of it" {
 						err = errors.New(text)
 					}

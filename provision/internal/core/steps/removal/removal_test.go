@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
-	"github.com/droverctl/drover/provision/internal/machine/facts"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -110,12 +110,12 @@ func TestWithdrawnIsSeen(t *testing.T) {
 		"B       10.101.3.4/32 [200/0] via 10.90.0.22, eth0, 00:00:09\n":                                                               "by way of it still: 10.101.3.4/32",
 		"B       10.100.1.0/26 [200/0] via 10.90.0.22, eth0, 00:00:09\n":                                                               "none by way of it", // a pod network; it stays until the pods are gone
 	} {
-		state, err := step.ReadState(context.Background(), resource.Observation{Hosts: map[string]facts.Snapshot{"f5-a": {Texts: map[string]string{facts.Routes: text}}}})
+		state, err := step.ReadState(context.Background(), resource.Observation{Hosts: map[string]probe.Snapshot{"f5-a": {Texts: map[string]string{probe.Routes: text}}}})
 		if err != nil || state["service routes"] != want {
 			t.Errorf("%q: %v, %v", text, state, err)
 		}
 	}
-	if _, err := step.ReadState(context.Background(), resource.Observation{Hosts: map[string]facts.Snapshot{"f5-a": {Texts: map[string]string{facts.Routes: "% Unknown command."}}}}); err == nil {
+	if _, err := step.ReadState(context.Background(), resource.Observation{Hosts: map[string]probe.Snapshot{"f5-a": {Texts: map[string]string{probe.Routes: "% Unknown command."}}}}); err == nil {
 		t.Error("what cannot be read is taken for none")
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/fleet/history"
 	"github.com/droverctl/drover/provision/internal/fleet/lock"
-	"github.com/droverctl/drover/provision/internal/machine/foreign"
+	"github.com/droverctl/drover/provision/internal/machine/interference"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -191,7 +191,7 @@ func (h Host) script(name string, end host.Code) host.Code {
 	return host.Header(name, [][2]string{
 		{"marker", marker}, {"with_backups", host.Flag(h.WithBackups)}, {"units", strings.Join(h.Units, " ")},
 		{"files", strings.Join(h.Files, "\n")}, {"dirs", strings.Join(h.dirs(), "\n")}, {"cidrs", strings.Join(networks, " ")},
-	}...) + foreign.OursScript() + functions + end
+	}...) + interference.OursScript() + functions + end
 }
 
 // systemDirs lists system directories, which are never removed.
