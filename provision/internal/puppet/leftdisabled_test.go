@@ -6,35 +6,22 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
-	"github.com/droverctl/drover/provision/plan"
 )
 
 // A note that is there and cannot be read is not no note: the run that has left it may have
 // disabled the agent.
 func TestANoteThatCannotBeRead(t *testing.T) {
 	m := newMachine(t, t.TempDir(), played)
-	step := LeftDisabled("node", func() string { return "" })
-	look := func(s probe.Snapshot) plan.State {
-		t.Helper()
-		have, err := step.ReadState(t.Context(), resource.Observation{Hosts: map[string]probe.Snapshot{"node": s}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return have
+	run := func() string { return "" }
+	if left := LeftDisabled(probe.Snapshot{}, run); left != "" {
+		t.Errorf("without a note: %s", left)
 	}
-	if have := look(probe.Snapshot{}); !have.Equal(step.Want) {
-		t.Errorf("without a note: %v", have)
-	}
-	if have := look(probe.Snapshot{Files: map[string]probe.File{NotePath: {Size: 9}}}); !strings.Contains(have["agent"], "cannot be read") {
-		t.Errorf("with one that was not read: %v", have)
+	if left := LeftDisabled(probe.Snapshot{Files: map[string]probe.File{NotePath: {Size: 9}}}, run); !strings.Contains(left, "cannot be read") {
+		t.Errorf("with one that was not read: %q", left)
 	}
 
-	perform := func() error {
-		return step.Perform(t.Context(), resource.Env{Hosts: map[string]host.Writer{"node": m}}, plan.Change{})
-	}
+	perform := func() error { return Reenable(t.Context(), m, "node", run) }
 	if err := perform(); err != nil {
 		t.Errorf("it went meanwhile: %v", err)
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/versions"
 	"github.com/droverctl/drover/provision/internal/machine/ospackage"
 	"github.com/droverctl/drover/provision/internal/pki"
-	"github.com/droverctl/drover/provision/internal/puppet"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -135,7 +134,7 @@ func (b *builder) host(h inventory.Host) error {
 		return err
 	}
 	b.add(b.fact(h).WithDigest())
-	b.add(puppet.LeftDisabled(h.Name, b.Run)) // re-enables a Puppet agent that an interrupted run left disabled
+	b.add(puppetAgent(h.Name, b.Run))
 	if h.Role == inventory.RoleMaster {
 		return b.controller(h)
 	}
