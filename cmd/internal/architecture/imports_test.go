@@ -29,10 +29,11 @@ var layers = []struct {
 
 // pure packages turn data into data.
 var pure = []string{
-	"inventory", "manifests", "provision/plan", "provision/plan/report",
-	"provision/internal/checks/allocatable", "provision/internal/bigip/bgp", "provision/internal/kubernetes/calico", "provision/internal/checks/capacity", "provision/internal/puppet/catalog",
-	"provision/internal/core/desired", "provision/inspect/discover/draft", "provision/inspect/discover/intake", "provision/internal/machine/membership", "provision/internal/machine/ospackage", "provision/internal/checks/placement",
-	"provision/internal/checks/preflight",
+	"inventory", "manifests", "provision/inspect/discover/draft", "provision/inspect/discover/intake",
+	"provision/internal/bigip/bgp", "provision/internal/checks/allocatable", "provision/internal/checks/capacity",
+	"provision/internal/checks/placement", "provision/internal/checks/preflight", "provision/internal/core/desired",
+	"provision/internal/kubernetes/calico", "provision/internal/machine/membership", "provision/internal/machine/ospackage",
+	"provision/internal/puppet/catalog", "provision/plan",
 }
 
 // reserved lists imports that only certain packages may use.
@@ -42,7 +43,6 @@ var reserved = []struct {
 }{
 	{"golang.org/x/crypto/ssh", []string{"provision/internal/fleet/ssh", "provision/internal/etcd/backup", "provision/sim/hosttest", "provision/sim/fleettest", "cmd/drover-lab"}},
 	{"github.com/pkg/sftp", []string{"provision/internal/fleet/ssh", "provision/sim/hosttest", "cmd/drover-lab"}},
-	{module + "provision/internal/fleet/ssh", []string{"provision/internal/fleet/ssh", "provision/internal/fleet"}},
 	{"github.com/spf13/cobra", []string{"cmd/internal/cli", "cmd/drover-lab/internal/cli"}},
 	{"github.com/hashicorp/hcl/v2", []string{"inventory"}},
 }
@@ -60,7 +60,7 @@ func operationOf(name string) string {
 	if !ok {
 		return ""
 	}
-	operation, _, _ := strings.Cut(below, "/")
+	operation, _, _ := strings.Cut(strings.TrimPrefix(below, "etcd/"), "/") // etcd only groups operations
 	return operation
 }
 
@@ -84,7 +84,13 @@ func wrongImports(p pkg) []string {
 
 func allowed(from, to string) bool {
 	if a, b := operationOf(from), operationOf(to); a != "" && b != "" && a != b {
-		return false // steps that operations share belong in provision/internal
+		return false // steps that operations share belong in provision/internal/core/steps
+	}
+	if to == "provision/internal/fleet/ssh" && from != "provision/internal/fleet" {
+		return false // only package fleet hands out writers, to the holder of the lock
+	}
+	if within(from, "provision") && within(to, "provision") {
+		return pointsDown(from, to)
 	}
 	for _, l := range layers {
 		if within(from, l.tree) {
