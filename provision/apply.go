@@ -80,9 +80,9 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 	l.resetHosts = append(l.resetHosts, alreadyReset(p.Plan)...)
 	r.ByHand = manualBigIPs(p.found, p.Plan, r.Outcomes) // commands that the operator must enter on BIG-IPs
 	// Report the unreachable hosts as work for the next run, unless the command skips them for good.
-	for _, h := range p.found.Scope.Hosts {
+	for _, h := range p.found.Selection.Hosts {
 		switch why := p.found.State.LeftOut(h.Name); {
-		case p.Unreachable[h.Name] == nil || p.found.Scope.SkipUnreachable:
+		case p.Unreachable[h.Name] == nil || p.found.Selection.SkipUnreachable:
 		case why != nil:
 			r.LeftOut = append(r.LeftOut, why.Error())
 		default:
@@ -115,7 +115,7 @@ func prepareHost(p plan.Plan, agents *fleet.PuppetAgents, writers map[string]hos
 // no such master yet, or if the command neither configures nor removes hosts.
 func readKeys(ctx context.Context, hosts *fleet.Fleet, found assess.Result) error {
 	b := found.State.Access.Bundle
-	if found.State.CAHolder == "" || b.HasKeys() || !found.Scope.Changes() {
+	if found.State.CAHolder == "" || b.HasKeys() || !found.Selection.Changes() {
 		return nil
 	}
 	master, err := hosts.SecretsReader(ctx, found.State.CAHolder)

@@ -20,7 +20,7 @@ func (w *rendering) withoutController() (none, older []string) {
 	}
 	for _, m := range w.Cluster.KubeMasters {
 		switch version, _ := w.installed(m.Name, manifests.ControllerName); {
-		case !w.Scope.Targets[m.Name] || w.Unreachable[m.Name] != nil:
+		case !w.Selection.Targets[m.Name] || w.Unreachable[m.Name] != nil:
 		case version == "":
 			none = append(none, m.Name)
 		case binary.NewerThan(version):

@@ -38,7 +38,7 @@ func TestControllerWithoutABinary(t *testing.T) {
 			Files: map[string]probe.File{"/opt/drover/drover-controller/current": {Link: version}},
 		}
 	}
-	w := client.rendering(assess.Result{Cluster: c, Scope: observed.Whole(c), State: &observed.State{Probes: probes, Access: &cluster.Client{Bundle: keys}}})
+	w := client.rendering(assess.Result{Cluster: c, Selection: observed.Whole(c), State: &observed.State{Probes: probes, Access: &cluster.Client{Bundle: keys}}})
 	warnings := w.controllerWarnings()
 	if len(warnings) != 2 || !strings.Contains(warnings[0], "not installed on "+masters[2]) ||
 		!strings.Contains(warnings[1], "older version on "+masters[0]+". ") || !strings.Contains(warnings[1], "DROVER_CONTROLLER") {

@@ -17,16 +17,16 @@ import (
 // manage. If the run covers only some hosts, the others are assumed to have established BGP sessions, so that no
 // suggested command resets one.
 func manualBigIPs(found assess.Result, p plan.Plan, run []report.Outcome) []plan.ByHand {
-	if len(found.Scope.Targets) == 0 {
+	if len(found.Selection.Targets) == 0 {
 		return nil
 	}
 	all := desired.ByHand(found.Cluster, p, run)
-	if !found.Scope.Partial(found.Cluster) {
+	if !found.Selection.Partial(found.Cluster) {
 		return all
 	}
 	var others []string
 	for _, h := range found.Cluster.Hosts() {
-		if !found.Scope.Targets[h.Name] {
+		if !found.Selection.Targets[h.Name] {
 			others = append(others, h.Name)
 		}
 	}

@@ -28,7 +28,7 @@ func TestByHandForOneNewNode(t *testing.T) {
 		BigIPs: []inventory.BigIP{{Name: "f5-a", ASNumber: 64512, Manage: inventory.ManageManual, PeerAddress: netip.MustParseAddr("10.90.0.5")}},
 	}
 	p := plan.Plan{Changes: []plan.Change{{Item: plan.Item{ID: "n2/bgp:f5-a"}, Action: plan.Create}}}
-	s := assess.Result{Cluster: c, Scope: apply.Add{Nodes: []string{"n2"}}.Select(c, nil)}
+	s := assess.Result{Cluster: c, Selection: apply.Add{Nodes: []string{"n2"}}.Select(c, nil)}
 	got := manualBigIPs(s, p, nil)
 	if len(got) != 1 || !slices.Equal(got[0].Missing, []string{"n2"}) {
 		t.Fatalf("%+v", got)
@@ -37,7 +37,7 @@ func TestByHandForOneNewNode(t *testing.T) {
 	if strings.Contains(text, "router-id") || strings.Contains(text, "10.90.0.21") || !strings.Contains(text, "neighbor 10.90.0.22 peer-group lab") {
 		t.Errorf("it has this entered:\n%s", text)
 	}
-	s = assess.Result{Cluster: c, Scope: drain.Drain{Nodes: []string{"n2"}}.Select(c, nil)}
+	s = assess.Result{Cluster: c, Selection: drain.Drain{Nodes: []string{"n2"}}.Select(c, nil)}
 	if got := manualBigIPs(s, p, nil); got != nil {
 		t.Errorf("a drain has this entered: %+v", got)
 	}

@@ -133,7 +133,7 @@ func (c *Client) observe(ctx context.Context, o operation.Operation, inspect boo
 		judge = own.Assess
 	}
 	found, err := judge(assess.Request{
-		Cluster: c.cluster, Scope: selected, State: state, Inspect: inspect, Health: c.options.Health, Now: c.options.Now(),
+		Cluster: c.cluster, Selection: selected, State: state, Inspect: inspect, Health: c.options.Health, Now: c.options.Now(),
 		Renderable: func(found assess.Result) error { return c.rendering(found).possible(ctx) },
 	})
 	return found, reader, err
@@ -165,7 +165,7 @@ func (c *Client) propose(ctx context.Context, planner operation.Planner, found a
 		return proposal, nil
 	}
 	full := fleet.WithUnreachable(leftOut(found, proposal), err)
-	if found.Scope.SkipUnreachable { // show the hosts' errors, but do not let them decide the exit code
+	if found.Selection.SkipUnreachable { // show the hosts' errors, but do not let them decide the exit code
 		return nil, fmt.Errorf("%w%s", err, strings.TrimPrefix(full.Error(), err.Error()))
 	}
 	return nil, full
@@ -189,7 +189,7 @@ func (c *Client) Checks(p *Plan) []readiness.PlanCheck {
 
 // Bootstraps reports whether the plan creates a cluster on empty hosts.
 func (p *Plan) Bootstraps() bool {
-	return p.found.State.Phase == identity.New && p.found.Scope.Changes()
+	return p.found.State.Phase == identity.New && p.found.Selection.Changes()
 }
 
 // Waves returns the nodes to replace, in batches that can be out of service at the same time. nil means a

@@ -56,14 +56,14 @@ func (c *Client) rendering(found assess.Result) *rendering {
 func (w *rendering) complete(ctx context.Context) (r desired.Inputs, err error) {
 	r = w.inputs()
 	// The command covers only some hosts. The others are treated as unreachable, so they get no resources.
-	if w.Scope.Partial(w.Cluster) {
-		r.Only = func(name string) bool { return w.Scope.Targets[name] }
+	if w.Selection.Partial(w.Cluster) {
+		r.Only = func(name string) bool { return w.Selection.Targets[name] }
 		r.Unreachable = func(name string) bool {
 			_, known := w.Cluster.Host(name) // not a BIG-IP or the cluster
-			return w.Unreachable[name] != nil || known && !w.Scope.Targets[name]
+			return w.Unreachable[name] != nil || known && !w.Selection.Targets[name]
 		}
 	}
-	if len(w.Scope.Targets) == 0 {
+	if len(w.Selection.Targets) == 0 {
 		r.Lock = w.locked()
 		return r, nil
 	}
@@ -73,7 +73,7 @@ func (w *rendering) complete(ctx context.Context) (r desired.Inputs, err error) 
 
 // possible returns why the targets cannot be rendered: the lock file lacks a digest, or Calico's manifest cannot be had.
 func (w *rendering) possible(ctx context.Context) (err error) {
-	if len(w.Scope.Targets) > 0 {
+	if len(w.Selection.Targets) > 0 {
 		_, _, err = w.artifacts(ctx)
 	}
 	return err
@@ -109,11 +109,11 @@ func (w *rendering) inputs() desired.Inputs {
 		interrupted[name] = versions.Interrupted(w.Cluster, probe)
 	}
 	return desired.Inputs{
-		Cluster: w.Scope.Remaining(w.Cluster), Bundle: w.State.Access.Bundle, Kept: w.Kept,
+		Cluster: w.Selection.Remaining(w.Cluster), Bundle: w.State.Access.Bundle, Kept: w.Kept,
 		Joins: desired.Joins{
 			Joining: w.Joining, StaleLearners: w.StaleLearners, Reinstalled: w.reinstalled(), Recovery: recovery.Latest, Returned: recovery.Returned,
 		},
-		Verify: options.Verify, Controller: options.Controller, Upgrade: w.Scope.Versions != nil, Declared: w.client.cluster,
+		Verify: options.Verify, Controller: options.Controller, Upgrade: w.Selection.Versions != nil, Declared: w.client.cluster,
 		Installed: w.installed, Interrupted: func(name string) bool { return interrupted[name] },
 		NewCluster:  w.State.Phase != identity.Existing,
 		Unreachable: func(name string) bool { return w.Unreachable[name] != nil },
@@ -174,7 +174,7 @@ func (w *rendering) installs() []artifact.Release {
 		}
 		return !slices.ContainsFunc(hosts, func(h inventory.Host) bool {
 			has, digest := w.installed(h.Name, r.Component)
-			return w.Unreachable[h.Name] == nil && (has == "" || digest == "" || w.Scope.Versions != nil && has != r.Version) // otherwise nothing is installed there
+			return w.Unreachable[h.Name] == nil && (has == "" || digest == "" || w.Selection.Versions != nil && has != r.Version) // otherwise nothing is installed there
 		})
 	})
 }

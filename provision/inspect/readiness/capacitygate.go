@@ -21,7 +21,7 @@ import (
 // capacity runs the capacity checks on the cluster as it will be after the plan. It returns failed checks,
 // warnings that the plan makes worse, problems with the inventory's waivers, and warnings about missing data.
 func (k *planChecker) capacity(ctx context.Context, p plan.Plan) (diag.Problems, error) {
-	if !k.Scope.Changes() || len(p.Pending()) == 0 {
+	if !k.Selection.Changes() || len(p.Pending()) == 0 {
 		return nil, nil
 	}
 	seen, err := k.surveyTouched(ctx, p)
@@ -34,7 +34,7 @@ func (k *planChecker) capacity(ctx context.Context, p plan.Plan) (diag.Problems,
 // previewCapacity returns the capacity problems that would stop the plan. It uses only what was read during
 // planning, and skips the survey that gathers further facts from hosts.
 func (k *planChecker) previewCapacity(ctx context.Context, p plan.Plan) (diag.Problems, error) {
-	if !k.Scope.Changes() || len(p.Pending()) == 0 {
+	if !k.Selection.Changes() || len(p.Pending()) == 0 {
 		return nil, nil
 	}
 	return slices.DeleteFunc(k.capacityOf(ctx, p, nil), func(p diag.Problem) bool { return !p.Stops() }), nil
@@ -54,10 +54,10 @@ type transition struct {
 }
 
 func (k *planChecker) transition(p plan.Plan) transition {
-	g := transition{after: k.Scope.Remaining(k.Cluster)}
+	g := transition{after: k.Selection.Remaining(k.Cluster)}
 	g.joining = k.joining(g.after)
-	if k.Scope.Partial(k.Cluster) { // new hosts outside the scope do not join
-		stays := func(h inventory.Host) bool { return slices.Contains(g.joining, h.Name) && !k.Scope.Targets[h.Name] }
+	if k.Selection.Partial(k.Cluster) { // new hosts outside the scope do not join
+		stays := func(h inventory.Host) bool { return slices.Contains(g.joining, h.Name) && !k.Selection.Targets[h.Name] }
 		g.after = g.after.Without(stays)
 	}
 	for _, c := range p.Pending() {
@@ -70,14 +70,14 @@ func (k *planChecker) transition(p plan.Plan) transition {
 
 // addsOnly reports whether the run can only add capacity.
 func (k *planChecker) addsOnly(g transition) bool {
-	return len(k.Scope.Leaving) == 0 && len(g.reconfigured) == 0 && !slices.ContainsFunc(g.joining, k.Scope.Replaces)
+	return len(k.Selection.Leaving) == 0 && len(g.reconfigured) == 0 && !slices.ContainsFunc(g.joining, k.Selection.Replaces)
 }
 
 // capacityOf returns the capacity problems of a plan. The running pods are taken into account only if hosts join or
 // leave an existing cluster, or if a kubelet's configuration changes.
 func (k *planChecker) capacityOf(ctx context.Context, p plan.Plan, surveyed map[string]Facts) diag.Problems {
 	g := k.transition(p)
-	if k.State.Phase != identity.Existing || len(g.joining) == 0 && len(g.reconfigured) == 0 && len(k.Scope.Leaving) == 0 {
+	if k.State.Phase != identity.Existing || len(g.joining) == 0 && len(g.reconfigured) == 0 && len(k.Selection.Leaving) == 0 {
 		return k.gate(g, surveyed, nil)
 	}
 	pods := k.pods(ctx)
@@ -129,7 +129,7 @@ func (k *planChecker) gate(g transition, surveyed map[string]Facts, load *kube.L
 		case !p.Stops():
 		case !isWorse || k.tolerates(c, g):
 			p.Severity, p.Fix = diag.Warning, "this does not stop the run; "+p.Fix
-		case len(k.Scope.Leaving) > 0:
+		case len(k.Selection.Leaving) > 0:
 			p.Override = "--without-room"
 		}
 		out = append(out, p)
@@ -157,7 +157,7 @@ func (k *planChecker) tolerates(c CapacityCheck, g transition) bool {
 	if c.ID == "node-allocatable" && slices.Contains(g.reconfigured, c.Subject) {
 		return false
 	}
-	if len(k.Scope.Leaving) > 0 && (k.withoutRoom || slices.Contains(masterChecks, c.ID)) {
+	if len(k.Selection.Leaving) > 0 && (k.withoutRoom || slices.Contains(masterChecks, c.ID)) {
 		return true
 	}
 	if k.State.Phase != identity.Existing {
@@ -211,7 +211,7 @@ func addRunning(in *capacity.Inputs, load kube.Load, joining []string) (former m
 func (k *planChecker) joining(c *inventory.Cluster) []string {
 	var names []string
 	for _, h := range c.Hosts() {
-		if k.Scope.Replaces(h.Name) || !k.isMember(h) {
+		if k.Selection.Replaces(h.Name) || !k.isMember(h) {
 			names = append(names, h.Name)
 		}
 	}
@@ -231,7 +231,7 @@ func (k *planChecker) isMember(h inventory.Host) bool {
 // before returns the inventory reduced to the cluster as it is before the run.
 func (k *planChecker) before(g transition, load *kube.Load) *inventory.Cluster {
 	c := k.Cluster.Without(func(h inventory.Host) bool {
-		return slices.Contains(g.joining, h.Name) && !k.Scope.Replaces(h.Name)
+		return slices.Contains(g.joining, h.Name) && !k.Selection.Replaces(h.Name)
 	})
 	if load == nil {
 		return c

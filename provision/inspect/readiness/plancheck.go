@@ -109,7 +109,7 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 		// A BIG-IP that has the cluster's peer-group is not new, even if its BGPPeer was deleted.
 		known := k.State.Phase == identity.Existing &&
 			strings.Contains(k.State.Probes[f5.Name].Texts[probe.RunningConfig], "neighbor "+bgp.New(k.Cluster, f5).Group()+" peer-group\n")
-		if !peers && !known && k.State.API.PeersErr == nil && len(k.Scope.Targets) > 0 {
+		if !peers && !known && k.State.API.PeersErr == nil && len(k.Selection.Targets) > 0 {
 			in.NewBigIPs = append(in.NewBigIPs, f5.Name)
 		}
 	}
@@ -191,7 +191,7 @@ func (k *planChecker) touched(p plan.Plan) map[string]bool {
 	}
 	maps.DeleteFunc(touched, func(name string, _ bool) bool {
 		_, known := k.Cluster.Host(name) // not a BIG-IP or the cluster
-		return !known || k.Scope.Leaves(name)
+		return !known || k.Selection.Leaves(name)
 	})
 	return touched
 }

@@ -57,6 +57,6 @@ func TestWhoIsToGoNeedsNoPreflight(t *testing.T) {
 
 // checkerOf returns a checker with an empty observation.
 func checkerOf(c *inventory.Cluster, o operation.Operation) *planChecker {
-	found := assess.Result{Cluster: c, Scope: o.Select(c, nil), State: &observed.State{}}
+	found := assess.Result{Cluster: c, Selection: o.Select(c, nil), State: &observed.State{}}
 	return &planChecker{Result: found, hosts: surveyor{observed.ReadOnly(c, fleet.Options{})}}
 }

@@ -9,12 +9,12 @@ import (
 // which the reset of a copy leaves.
 func (o *Observation) copyProblems() (ps problems) {
 	members := map[string]string{} // by machine-id
-	for _, h := range o.Scope.Hosts {
+	for _, h := range o.Selection.Hosts {
 		if snap := o.State.Probes[h.Name]; identity.HasNote(snap) && snap.MachineID != "" {
 			members[snap.MachineID] = h.Name
 		}
 	}
-	for _, h := range o.Scope.Hosts {
+	for _, h := range o.Selection.Hosts {
 		snap, why := o.State.Probes[h.Name], o.State.LeftOut(h.Name)
 		_, waived := o.Cluster.Preflight.Waiver("machine-id-twice", h.Name)
 		switch twin := members[snap.MachineID]; {

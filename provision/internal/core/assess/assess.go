@@ -17,9 +17,9 @@ import (
 // versions, membership changes, warnings, and reasons to refuse changes.
 type Result struct {
 	// Cluster is the inventory, with the cluster's current versions where the inventory sets none.
-	Cluster *inventory.Cluster
-	Scope   observed.Selection // the hosts that the command affects, and how
-	State   *observed.State    // what was read from the hosts, the API and etcd
+	Cluster   *inventory.Cluster
+	Selection observed.Selection // the hosts that the command affects, and how
+	State     *observed.State    // what was read from the hosts, the API and etcd
 	// Unreachable has the error of each selected host that could not be probed, or is left out (observed.LeftOutError).
 	Unreachable map[string]error
 
@@ -42,9 +42,9 @@ type Result struct {
 
 // Request is the input of Observation, Hosts and AsItIs.
 type Request struct {
-	Cluster *inventory.Cluster
-	Scope   observed.Selection
-	State   *observed.State
+	Cluster   *inventory.Cluster
+	Selection observed.Selection
+	State     *observed.State
 	// Inspect collects refusals in the result instead of failing, for read-only commands.
 	Inspect bool
 	// Health means that State was collected with observed.Request.Health. Ages are counted up to Now.
@@ -112,8 +112,8 @@ func AsItIs(r Request) (Result, error) {
 }
 
 func newAssessor(r Request) *assessor {
-	a := &assessor{Result{Cluster: r.Cluster, Scope: r.Scope, State: r.State, Unreachable: map[string]error{}}, r.Inspect}
-	for _, h := range r.Scope.Hosts {
+	a := &assessor{Result{Cluster: r.Cluster, Selection: r.Selection, State: r.State, Unreachable: map[string]error{}}, r.Inspect}
+	for _, h := range r.Selection.Hosts {
 		if why := r.State.Unreachable[h.Name]; why != nil {
 			a.Unreachable[h.Name] = why
 		}

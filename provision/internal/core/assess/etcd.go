@@ -33,7 +33,7 @@ func (r Result) EtcdFaults(a etcd.Agreement) (faults []EtcdFault) {
 		faults = append(faults, EtcdFault{a.String(), r.sideFix(a), true})
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.State.Etcd.Broken)) {
-		if !r.Refusals.Concern(name) && !r.Scope.Leaves(name) {
+		if !r.Refusals.Concern(name) && !r.Selection.Leaves(name) {
 			faults = append(faults, r.brokenMember(name))
 		}
 	}
@@ -111,10 +111,10 @@ func (r Result) brokenMember(name string) EtcdFault {
 // let keys be replaced then: each side may need its own to read its Secrets.
 func refuseWhileDiffering(r Result) error {
 	e := r.State.Etcd
-	goes := func(m etcd.MemberStatus) bool { return r.Scope.Leaves(m.Name) || r.Scope.Wipes(m.Name) }
+	goes := func(m etcd.MemberStatus) bool { return r.Selection.Leaves(m.Name) || r.Selection.Wipes(m.Name) }
 	switch {
 	case !e.Agreement.Differs():
-	case len(r.Joining) > 0 || r.Scope.Versions != nil || slices.ContainsFunc(e.Status.Members, goes):
+	case len(r.Joining) > 0 || r.Selection.Versions != nil || slices.ContainsFunc(e.Status.Members, goes):
 		return diag.WithFix(fmt.Errorf("no master joins, leaves or is upgraded while %s", e.Agreement), r.sideFix(e.Agreement))
 	case r.State.KeysDiffer():
 		return r.refuseOtherKeys(e.Agreement)

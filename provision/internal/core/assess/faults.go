@@ -17,7 +17,7 @@ const namedHosts = 3
 func (a *assessor) findFaults() {
 	var order []string
 	hosts := map[string][]string{}
-	for _, h := range a.Scope.Hosts {
+	for _, h := range a.Selection.Hosts {
 		for _, text := range a.faultsOf(h) {
 			if hosts[text] == nil {
 				order = append(order, text)
@@ -40,7 +40,7 @@ func (a *assessor) findFaults() {
 func (a *assessor) faultsOf(h inventory.Host) (faults []string) {
 	snap := a.State.Probes[h.Name]
 	found := snap.Running.Foreign
-	if len(found.DropIns)+len(found.Chains)+len(found.Obstacles) == 0 || !a.Scope.Targets[h.Name] || snap.Units[manifests.KubeletUnit].Load != "loaded" {
+	if len(found.DropIns)+len(found.Chains)+len(found.Obstacles) == 0 || !a.Selection.Targets[h.Name] || snap.Units[manifests.KubeletUnit].Load != "loaded" {
 		return nil
 	}
 	if _, waived := a.Cluster.Preflight.Waiver(interference.DropInCheck, h.Name); !waived {

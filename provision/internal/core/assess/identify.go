@@ -19,7 +19,7 @@ import (
 func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 	// In disputed, an error is a tie between versions on the hosts that the inventory does not resolve. A warning
 	// is an upgrade that this command does not perform.
-	kept, disputed := versions.Keep(a.Cluster, a.State.Probes, versions.Command{Upgrade: a.Scope.Versions, SomeHosts: a.Scope.Partial(a.Cluster)})
+	kept, disputed := versions.Keep(a.Cluster, a.State.Probes, versions.Command{Upgrade: a.Selection.Versions, SomeHosts: a.Selection.Partial(a.Cluster)})
 	if disputed.HasErrors() {
 		a.Cluster.Quote(disputed)
 		return kept, a.refuse(disputed.Err())
@@ -28,8 +28,8 @@ func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 		a.Waiting = append(a.Waiting, waits.Summary)
 	}
 	var step versions.Step
-	if a.Scope.Versions != nil {
-		step, _ = versions.NextStep(a.Cluster, a.State.Probes, *a.Scope.Versions) // Keep has returned its problems
+	if a.Selection.Versions != nil {
+		step, _ = versions.NextStep(a.Cluster, a.State.Probes, *a.Selection.Versions) // Keep has returned its problems
 	} else if names := cordonedToUpgrade(a.State.API.Nodes); len(names) > 0 {
 		a.Waiting = append(a.Waiting, "an upgrade is paused, and has left these nodes cordoned: "+listing.Short(names, 5)+
 			". The same command goes on; `drover node uncordon` lets them take pods until then")
@@ -88,7 +88,7 @@ func (a *assessor) requireIdentity() error {
 // unreachable. A run needs the API if it targets only some hosts (Partial) or removes hosts (Leaving).
 func (r Result) requireAPI() error {
 	switch {
-	case !r.Scope.Partial(r.Cluster) && len(r.Scope.Leaving) == 0:
+	case !r.Selection.Partial(r.Cluster) && len(r.Selection.Leaving) == 0:
 		return nil
 	case r.State.Phase != identity.Existing:
 		return r.State.RequireCluster()

@@ -19,7 +19,9 @@ import (
 
 // mayDiffer reports whether the machine found under this name may differ from the one that joined the cluster.
 // That is allowed if the run replaces or removes the host.
-func (a *assessor) mayDiffer(name string) bool { return a.Scope.Replaces(name) || a.Scope.Leaves(name) }
+func (a *assessor) mayDiffer(name string) bool {
+	return a.Selection.Replaces(name) || a.Selection.Leaves(name)
+}
 
 // refuseReplaceWithoutCluster refuses to replace a master when there is no cluster, as that would create a new one.
 func (a *assessor) refuseReplaceWithoutCluster() error {
@@ -33,7 +35,7 @@ func (a *assessor) refuseReplaceWithoutCluster() error {
 
 // requireReplacements refuses if a replacement machine is unreachable.
 func (a *assessor) requireReplacements() error {
-	for _, name := range a.Scope.Replaced {
+	for _, name := range a.Selection.Replaced {
 		if a.Unreachable[name] != nil {
 			return fmt.Errorf("the machine that is to take %s's place could not be reached: boot it; `drover facts` tries the login", name)
 		}
@@ -43,7 +45,7 @@ func (a *assessor) requireReplacements() error {
 
 // replacedMasters returns the names of the masters to replace.
 func (a *assessor) replacedMasters() []string {
-	return slices.DeleteFunc(slices.Clone(a.Scope.Replaced), func(name string) bool {
+	return slices.DeleteFunc(slices.Clone(a.Selection.Replaced), func(name string) bool {
 		h, _ := a.Cluster.Host(name)
 		return h.Role != inventory.RoleMaster
 	})
@@ -53,11 +55,11 @@ func (a *assessor) replacedMasters() []string {
 // or replace nodes skip this.
 func (a *assessor) findJoiningMasters() error {
 	replaced := a.replacedMasters()
-	if len(a.Scope.Targets) == 0 || len(a.Scope.Replaced) > len(replaced) {
+	if len(a.Selection.Targets) == 0 || len(a.Selection.Replaced) > len(replaced) {
 		return nil
 	}
 	// There is nothing to do if every reachable master that stays is already a member.
-	if len(replaced) == 0 && identity.Members(a.Scope.Remaining(a.Cluster), a.State.Probes, a.State.Masters) {
+	if len(replaced) == 0 && identity.Members(a.Selection.Remaining(a.Cluster), a.State.Probes, a.State.Masters) {
 		return nil
 	}
 	members, err := a.State.Etcd.Members, a.State.Etcd.Disputed // Disputed: no quorum confirmed the list
@@ -73,7 +75,7 @@ func (a *assessor) findJoiningMasters() error {
 		a.warnUnobserved(err.Error())
 		return nil
 	}
-	joiners, err := identity.Joining(a.Scope.Remaining(a.Cluster), a.State.Probes, members, a.Scope.Replaces)
+	joiners, err := identity.Joining(a.Selection.Remaining(a.Cluster), a.State.Probes, members, a.Selection.Replaces)
 	if err != nil {
 		return err
 	}
@@ -97,8 +99,8 @@ func (a *assessor) findJoiningMasters() error {
 
 // emptyMasters returns the masters that have nothing installed yet and that this run would install.
 func (a *assessor) emptyMasters() []string {
-	return slices.DeleteFunc(identity.EmptyMasters(a.Scope.Remaining(a.Cluster), a.State.Probes), func(name string) bool {
-		return !a.Scope.Targets[name] || a.Refusals.Concern(name)
+	return slices.DeleteFunc(identity.EmptyMasters(a.Selection.Remaining(a.Cluster), a.State.Probes), func(name string) bool {
+		return !a.Selection.Targets[name] || a.Refusals.Concern(name)
 	})
 }
 
@@ -111,7 +113,7 @@ func (a *assessor) joiner(j cluster.Machine) (cluster.Machine, error) {
 			return j, quorumRefusal("replaced", j.Name, status, err)
 		}
 	}
-	if !a.Scope.Replaces(j.Name) {
+	if !a.Selection.Replaces(j.Name) {
 		return j, nil
 	}
 	h, _ := a.Cluster.Host(j.Name)

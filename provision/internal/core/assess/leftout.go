@@ -37,16 +37,16 @@ func leaveOutUnusable(a *Result) error {
 // isEssential reports whether the command is about a host that is left out. A member that may have a copy can be
 // removed, like any that cannot be reached.
 func isEssential(a *Result, name string) bool {
-	if c := a.State.Copy(name); c != nil && a.Scope.Leaves(name) {
+	if c := a.State.Copy(name); c != nil && a.Selection.Leaves(name) {
 		return c.Sure || c.Of != name
 	}
-	return a.Scope.Replaces(name) || a.Scope.Targets[name] && a.Scope.Partial(a.Cluster)
+	return a.Selection.Replaces(name) || a.Selection.Targets[name] && a.Selection.Partial(a.Cluster)
 }
 
 // warnOfMoves warns of each node that gets another address. A machine that is off looks like one that has moved.
 func warnOfMoves(a *Result) {
 	for _, h := range a.Cluster.KubeNodes {
-		if was := a.State.Probes[h.Name].Address; was.IsValid() && was != h.Address && a.Scope.Targets[h.Name] && a.State.Node(h.Name).Address == was {
+		if was := a.State.Probes[h.Name].Address; was.IsValid() && was != h.Address && a.Selection.Targets[h.Name] && a.State.Node(h.Name).Address == was {
 			a.Warnings = append(a.Warnings, fmt.Sprintf("no other %s answers at %s, so the machine at %s counts as moved. If it is a copy, keep the original off: both would run as one node",
 				h.Name, was, h.Address))
 		}

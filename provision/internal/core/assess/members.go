@@ -30,7 +30,7 @@ func (a *assessor) discoverMembers() error {
 	if state.Etcd.Err != nil {
 		a.warnUnobserved(fmt.Sprintf("etcd's members could not be listed: %v", state.Etcd.Err))
 	}
-	probed := a.Scope.Names()
+	probed := a.Selection.Names()
 	inScope := slices.DeleteFunc(slices.Clone(state.Members), func(m cluster.Machine) bool { return !probed[m.Name] })
 	if err := a.refuse(identity.Replaced(a.Cluster, state.Probes, inScope, a.mayDiffer)); err != nil {
 		return err
@@ -52,7 +52,7 @@ func (a *assessor) discoverMembers() error {
 	if err := state.API.PeersErr; err != nil && state.API.NodesErr == nil {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("Calico's BGP peers could not be listed: %v", err))
 	}
-	if a.Scope.Partial(a.Cluster) { // only some hosts are targeted; the warnings below concern the whole cluster
+	if a.Selection.Partial(a.Cluster) { // only some hosts are targeted; the warnings below concern the whole cluster
 		return a.findJoiningMasters()
 	}
 	for _, m := range a.Kept.Members {
@@ -81,7 +81,7 @@ func (a *assessor) keepPasswords() {
 			a.Kept.Passwords = append(slices.Clone(a.Kept.Passwords), f5.Name)
 		}
 	}
-	if len(a.Kept.Waiting) > 0 && a.Scope.Changes() {
+	if len(a.Kept.Waiting) > 0 && a.Selection.Changes() {
 		waits := fmt.Sprintf("a change of the BGP password of %s waits: `drover bgp password` makes it, one BIG-IP after the other", strings.Join(a.Kept.Waiting, ", "))
 		a.Waiting, a.Warnings = append(a.Waiting, waits), append(a.Warnings, waits)
 	}
@@ -124,6 +124,6 @@ func unlistedMembers(c *inventory.Cluster, members []cluster.Machine, seen map[s
 func (a *assessor) staying(members []cluster.Machine) []cluster.Machine {
 	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Machine) bool {
 		_, lost := a.State.Etcd.Recovery.Latest.Lost[m.Name]
-		return a.Scope.Leaves(m.Name) || lost && m.Master
+		return a.Selection.Leaves(m.Name) || lost && m.Master
 	})
 }

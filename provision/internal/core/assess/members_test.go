@@ -68,7 +68,7 @@ func TestWhoIsToGoIsNotKept(t *testing.T) {
 			t.Errorf("%s, named: %d neighbors", name, got)
 		}
 		unlisted := &inventory.Cluster{KubeNodes: named.KubeNodes[:1]}
-		kept := desired.Kept{Members: (&assessor{Result: Result{Scope: test.selected, State: &observed.State{}}}).staying([]cluster.Machine{gone})}
+		kept := desired.Kept{Members: (&assessor{Result: Result{Selection: test.selected, State: &observed.State{}}}).staying([]cluster.Machine{gone})}
 		if got := len(kept.Peering(unlisted, f5).Neighbors); got != test.want {
 			t.Errorf("%s, not named: %d neighbors", name, got)
 		}

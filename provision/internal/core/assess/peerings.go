@@ -12,7 +12,7 @@ import (
 // that announce more prefixes than expected. For a manually managed BIG-IP, it relies on what BIRD on the
 // hosts reports. Parse errors are ignored here because the plan reports them.
 func (a *assessor) warnOfPeerings() {
-	if a.Scope.Partial(a.Cluster) || len(a.Cluster.BigIPs) == 0 { // Partial: the command targets only some hosts
+	if a.Selection.Partial(a.Cluster) || len(a.Cluster.BigIPs) == 0 { // Partial: the command targets only some hosts
 		return
 	}
 	hosts := map[string][]bgp.Session{} // each host's BGP sessions, as reported by BIRD, Calico's BGP daemon

@@ -22,7 +22,7 @@ func TestWarnOfPeerings(t *testing.T) {
 		},
 	}
 	c.Calico.ASNumber, c.Calico.BlockSize = 64512, 26
-	s := &assessor{Result: Result{Cluster: c, Scope: observed.Whole(c), State: &observed.State{}}}
+	s := &assessor{Result: Result{Cluster: c, Selection: observed.Whole(c), State: &observed.State{}}}
 	s.State.Probes = map[string]probe.Snapshot{
 		"f5-a": {Texts: map[string]string{
 			probe.Neighbors: "BGP neighbor is 10.90.0.21, remote AS 64512\n  BGP state = Established, up for 00:01:00\n  3000 accepted prefixes\n",
@@ -40,7 +40,7 @@ func TestWarnOfPeerings(t *testing.T) {
 			t.Errorf("%q does not say %q", s.Warnings[i], part)
 		}
 	}
-	s.Warnings, s.Scope = nil, observed.Selection{Hosts: c.KubeMasters}
+	s.Warnings, s.Selection = nil, observed.Selection{Hosts: c.KubeMasters}
 	if s.warnOfPeerings(); len(s.Warnings) > 0 {
 		t.Errorf("a run about one node warns: %q", s.Warnings)
 	}

@@ -20,10 +20,10 @@ func leaveOutLost(a *Result) {
 		return
 	}
 	a.Cluster = r.Without(a.Cluster)
-	a.Scope.Hosts = slices.DeleteFunc(slices.Clone(a.Scope.Hosts), func(h inventory.Host) bool { return r.LeavesOut(h.Name) })
-	a.Scope.Targets = maps.Clone(a.Scope.Targets)
+	a.Selection.Hosts = slices.DeleteFunc(slices.Clone(a.Selection.Hosts), func(h inventory.Host) bool { return r.LeavesOut(h.Name) })
+	a.Selection.Targets = maps.Clone(a.Selection.Targets)
 	for _, name := range r.LeftOut {
-		delete(a.Scope.Targets, name)
+		delete(a.Selection.Targets, name)
 		delete(a.Unreachable, name)
 	}
 }
@@ -51,7 +51,7 @@ func checkRecovery(a *Result) error {
 				fix = "`drover apply` stops it, and keeps those. Later, " + fix
 			}
 		}
-		if a.Scope.Replaces(name) || a.Scope.Leaves(name) {
+		if a.Selection.Replaces(name) || a.Selection.Leaves(name) {
 			return diag.WithFix(errors.New(fault), fix)
 		}
 		a.Faults = append(a.Faults, diag.FixInline.Join(fault, fix))

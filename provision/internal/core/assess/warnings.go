@@ -42,9 +42,9 @@ func (a *assessor) warnOfExcluded() {
 	if a.State.Phase != identity.Existing {
 		return
 	}
-	partial := a.Scope.Partial(a.Cluster)
+	partial := a.Selection.Partial(a.Cluster)
 	for _, m := range a.State.Members {
-		if m.Excluded() == "" || partial && !a.Scope.Targets[m.Name] || a.Scope.Leaves(m.Name) || a.Scope.Replaces(m.Name) {
+		if m.Excluded() == "" || partial && !a.Selection.Targets[m.Name] || a.Selection.Leaves(m.Name) || a.Selection.Replaces(m.Name) {
 			continue
 		}
 		a.Warnings = append(a.Warnings, fmt.Sprintf("%s has an unfinished removal: it is %s. `drover node uncordon %[1]s` has it serve again, `drover node remove %[1]s` goes on",
@@ -62,7 +62,7 @@ func (a *assessor) warnOfNotReset() {
 	joins := slices.DeleteFunc(a.Cluster.Hosts(), func(h inventory.Host) bool {
 		snap, reached := a.State.Probes[h.Name]
 		noted := identity.HasNote(snap)
-		return !reached || noted || !a.Scope.Targets[h.Name]
+		return !reached || noted || !a.Selection.Targets[h.Name]
 	})
 	if len(joins) == 0 {
 		return
