@@ -28,7 +28,7 @@ type runFlags struct {
 	detailed bool // --detailed-exitcode
 	verify   bool // --verify: compare installed files by their digests
 	lock     lockFlags
-	// readOnly is set by plan, which stops before the approval.
+	// readOnly means that the plan is only shown, as by plan or --dry-run.
 	readOnly bool
 	// stopsAtOnce means that running changes get no time to finish when the run is stopped.
 	stopsAtOnce bool
@@ -96,7 +96,7 @@ func (r *runner) close() {
 	r.client.Close()
 }
 
-// operate plans an operation, asks for approval, and applies it.
+// operate plans an operation, asks for approval, and applies it. With flags.readOnly it only shows the plan.
 func (a *app) operate(c *cobra.Command, cluster *inventory.Cluster, o operation.Operation, flags runFlags) error {
 	if flags.shows == "" {
 		flags.shows = a.fullPlan("")
@@ -106,6 +106,9 @@ func (a *app) operate(c *cobra.Command, cluster *inventory.Cluster, o operation.
 		return err
 	}
 	defer r.close()
+	if flags.readOnly {
+		return r.preview(c)
+	}
 	return r.apply(c.Context())
 }
 
