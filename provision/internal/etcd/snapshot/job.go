@@ -59,6 +59,7 @@ func Work(ctx context.Context, request string, out io.Writer) error {
 	if err != nil {
 		o = outcome{Error: err.Error()}
 	}
+	fmt.Fprintln(out) // so that the answer is a line of its own
 	return json.NewEncoder(out).Encode(o)
 }
 

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -169,7 +170,9 @@ func (t *Timer) do(ctx context.Context, j job, limit time.Duration) (Taken, erro
 		return Taken{}, stderrOr(err)
 	}
 	var o outcome
-	if err := json.Unmarshal(res.Stdout, &o); err != nil {
+	answer := bytes.TrimSpace(res.Stdout)
+	answer = answer[bytes.LastIndexByte(answer, '\n')+1:] // the host's sh may print a banner
+	if err := json.Unmarshal(answer, &o); err != nil {
 		return Taken{}, fmt.Errorf("reading the answer of %s: %w", t.schedule.Worker[0], err)
 	}
 	if o.Error != "" {

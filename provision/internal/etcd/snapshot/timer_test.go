@@ -22,8 +22,8 @@ func (w worker) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
 	if c.Argv[0] != "worker" {
 		return w.Host.Run(ctx, c)
 	}
-	var out bytes.Buffer
-	err := Work(ctx, c.Argv[1], &out)
+	out := bytes.NewBufferString("*** a banner\nwithout an end ")
+	err := Work(ctx, c.Argv[1], out)
 	return host.Result{Stdout: out.Bytes()}, err
 }
 
