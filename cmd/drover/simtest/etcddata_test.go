@@ -97,5 +97,6 @@ func TestMembersThatDifferOrCannotStart(t *testing.T) {
 		says(t, said(t, f, 1, "apply", "--auto-approve"), "hold different data")
 		edit("/etc/kubernetes/pki/bundle.drover")
 		says(t, said(t, f, 1, "apply", "--auto-approve"), "no master gets other keys")
+		says(t, said(t, f, 0, "etcd", "snapshot"), "no older one was pruned")
 	})
 }

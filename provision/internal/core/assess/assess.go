@@ -75,6 +75,9 @@ func Observation(r Request) (Result, error) {
 		if err := refuseWhileDiffering(a.Result); err != nil {
 			return Result{}, err
 		}
+		if members := r.State.Etcd.Agreement; members.Differs() && r.State.KeysDiffer() { // each side may need its own keys
+			return Result{}, a.refuseOtherKeys(members)
+		}
 		if err := a.requireAPI(); err != nil {
 			return Result{}, fleet.WithUnreachable(a.Unreachable, err)
 		}

@@ -107,19 +107,14 @@ func (r Result) brokenMember(name string) EtcdFault {
 	return f
 }
 
-// refuseWhileDiffering refuses to add, remove or upgrade members of etcd while they hold different data. Nor does it
-// let keys be replaced then: each side may need its own to read its Secrets.
+// refuseWhileDiffering refuses to add, remove or upgrade members of etcd while they hold different data.
 func refuseWhileDiffering(r Result) error {
 	e := r.State.Etcd
 	goes := func(m etcd.MemberStatus) bool { return r.Selection.Leaves(m.Name) || r.Selection.Wipes(m.Name) }
-	switch {
-	case !e.Agreement.Differs():
-	case len(r.Joining) > 0 || r.Selection.Versions != nil || slices.ContainsFunc(e.Status.Members, goes):
-		return diag.WithFix(fmt.Errorf("no master joins, leaves or is upgraded while %s", e.Agreement), r.sideFix(e.Agreement))
-	case r.State.KeysDiffer():
-		return r.refuseOtherKeys(e.Agreement)
+	if !e.Agreement.Differs() || len(r.Joining) == 0 && r.Selection.Versions == nil && !slices.ContainsFunc(e.Status.Members, goes) {
+		return nil
 	}
-	return nil
+	return diag.WithFix(fmt.Errorf("no master joins, leaves or is upgraded while %s", e.Agreement), r.sideFix(e.Agreement))
 }
 
 // MayReplaceKeys returns an error if a comparison of etcd's members forbids giving the masters of c other keys.
