@@ -59,7 +59,7 @@ func TestNoQuorumRestsOnAFullMaster(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 3, Nodes: 1})
 	f.Host("kube-master-3").Full.Store(true)
-	says(t, said(t, f, 1, "node", "remove", "kube-master-2", "--auto-approve"), "cannot be removed", "kube-master-3: 0 KiB is free")
+	says(t, said(t, f, 69, "node", "remove", "kube-master-2", "--auto-approve"), "cannot be removed", "kube-master-3: 0 KiB is free")
 	f.Host("kube-master-2").Machine.Edit(func(s *hosttest.State) { delete(s.Files, "/etc/systemd/system/etcd.service") })
 	out, _ := f.Command(drover, "apply", "--auto-approve").CombinedOutput()
 	says(t, string(out), "its etcd is not counted on")

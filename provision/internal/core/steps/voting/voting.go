@@ -51,6 +51,9 @@ func take(ctx context.Context, access *cluster.Client, reached func(string) (hos
 	}
 	members := access.CompareEtcd(ctx, s)
 	staying := voters(s, but)
+	if !members.Confirms(staying) && !members.Differs() { // a busy member may miss one read
+		members = access.CompareEtcd(ctx, s)
+	}
 	if !members.Confirms(staying) {
 		return snapshot.Taken{}, diag.WithFix(errors.New(members.String()), "do what `drover status` says; if all is well, run this command again")
 	}
