@@ -7,6 +7,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/machine/health"
 )
 
 // This file tells a unit that is at fault from one that fails because of another fault. Only the first is restarted.
@@ -52,7 +53,7 @@ func mendFirst(s Status, h HostStatus, c Component) string {
 		return strings.Join(h.FailedChecks, ", ") + " on " + h.Name
 	case !c.Up() && c.State != "activating": // systemd does not try to start it
 		return ""
-	case c.Up() && slices.ContainsFunc(h.Certificates, func(e Expiry) bool { return e.ended }):
+	case c.Up() && c.Unit != manifests.ContainerdUnit && slices.ContainsFunc(h.Certificates, func(e Expiry) bool { return e.ended }):
 		return "the certificates of " + h.Name
 	}
 	for _, unit := range needs(c.Unit) {
@@ -103,6 +104,12 @@ func troubleProblem(s Status, h HostStatus, c Component) problem {
 		p.harm, p.fix = harmCause, restart("--no-block ")
 	case etcd:
 		p.fix = journal + "; do not restart it, as the quorum may need its vote"
+	case strings.HasPrefix(c.Trouble, health.DamagedDatabase): // no other repair of the host works before
+		const file = "/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db"
+		p.harm = harmMember
+		p.fix = fmt.Sprintf("there, `sudo mv %s %[1]s.damaged`, then `sudo systemctl restart %s`, or a reboot if containers still run. The images are pulled again", file, c.Unit)
+	case !c.Silent && c.Unit == manifests.ContainerdUnit: // it loads its plugins only at its start
+		p.fix = "mend what it names, and then " + restart("")
 	case !c.Silent && (c.Unit == manifests.APIServerUnit || c.Unit == manifests.ControllerUnit): // they tell of what they cannot reach
 		p.fix = "mend what it names; " + journal
 	case c.Unit == manifests.APIServerUnit && !s.API.OK:

@@ -26,6 +26,11 @@ func TestCauseBeforeEffect(t *testing.T) {
 		"a member that answers clients": {"up up off", "m1/etcd", nil, "etcd: ", ""},
 		"a member that still votes":     {"stopped up off", "m1/etcd", func(s *Status) { s.API.OK = true }, "etcd has lost", ""},
 		"pressure":                      {"up", "", func(s *Status) { s.Hosts[0].Node.Pressures = []string{"DiskPressure"} }, "n: the node has DiskPressure", "kubelet"},
+		"containerd's database": {"up", "n/kubelet n/containerd", func(s *Status) {
+			c := &s.Hosts[0].Components[len(s.Hosts[0].Components)-1]
+			c.Trouble, c.Silent = "its database is damaged: invalid database", false
+			s.Hosts[0].Certificates = []Expiry{{Name: "kubelet-client", ended: true, kubelet: true}}
+		}, "n: containerd.service is active, but its database is damaged", "containerd"},
 		"a link": {"up up alone", "m3/kube-apiserver", func(s *Status) {
 			s.Etcd.Members[2].Trouble = "has no leader"
 			s.noteLinks([]link{peer("m1", "m3", false), peer("m2", "m3", true), peer("m3", "m1", false)})

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -175,10 +176,28 @@ func askContainerd(ctx context.Context, on Host) Answer {
 		if res.Exit == 124 {
 			return Answer{Silent, "does not answer on " + manifests.ContainerdSocket}, nil
 		}
-		return Answer{}, res.Err()
+		return pluginTrouble(string(res.Stdout)), res.Err()
 	})
 	if err != nil {
 		return Answer{Unknown, err.Error()}
 	}
 	return a
+}
+
+// DamagedDatabase begins the Text of a containerd that cannot open its database, as after a crash of the machine.
+const DamagedDatabase = "its database is damaged"
+
+// pluginTrouble judges the first plugin that containerdScript reports as not loaded. Only bbolt's own words prove
+// damage: a full or read-only disk has others.
+func pluginTrouble(out string) Answer {
+	_, line, found := strings.Cut(out, "@@drover@@ ")
+	line, _, _ = strings.Cut(line, "\n")
+	switch id, why, _ := strings.Cut(line, " "); {
+	case !found:
+		return Answer{}
+	case id == "bolt" && slices.ContainsFunc([]string{"invalid database", "checksum error", "file size too small"}, func(words string) bool { return strings.Contains(why, words) }):
+		return Answer{Unhealthy, DamagedDatabase + ": " + why}
+	default:
+		return Answer{Unhealthy, "the kubelet cannot use it, because its plugin " + id + " did not load: " + listing.Cut(why, 200)}
+	}
 }

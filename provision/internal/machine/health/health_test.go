@@ -89,11 +89,28 @@ func TestPortsOfTheInventory(t *testing.T) {
 // containerd is asked again as long as ctr cannot reach it.
 func TestContainerdIsAskedAgain(t *testing.T) {
 	asked := t.TempDir() + "/asked"
-	hosttest.Programs(t, map[string]string{"sleep": "", "ctr": `echo "$*" >>` + asked + `; [ "$(wc -l <` + asked + `)" -gt 1 ]`})
+	hosttest.Programs(t, map[string]string{"sleep": "", "ctr": `echo "$*" >>` + asked + `; [ "$(wc -l <` + asked + `)" -gt 1 ] &&
+		case $* in *==bolt) printf 'Error:\n     Message:   invalid database\n' ;; esac`})
 	script := host.Header("containerd", [][2]string{{"seconds", "60"}, {"socket", "/a socket"}}...) + containerdScript
 	script = host.Code(strings.Replace(string(script), "/opt/drover/containerd/current/bin/", "", 1))
 	res, err := hosttest.Local{}.Probe(t.Context(), host.Script{Text: script}.Cmd())
-	if text, _ := os.ReadFile(asked); err != nil || res.Exit != 0 || string(text) != strings.Repeat("--address /a socket version\n", 2) {
+	if text, _ := os.ReadFile(asked); err != nil || res.Exit != 0 || strings.Count(string(text), "--address /a socket version\n") != 2 {
 		t.Errorf("%q, %v, %v", text, err, res.Err())
+	}
+	if got := pluginTrouble(string(res.Stdout)); got.Text != DamagedDatabase+": invalid database" {
+		t.Errorf("%q is taken for %+v", res.Stdout, got)
+	}
+}
+
+func TestPluginTrouble(t *testing.T) {
+	for out, want := range map[string]string{
+		"a banner\n": "",
+		"@@drover@@ bolt invalid database\n@@drover@@ cri no metadata\n": "its database is damaged: invalid database",
+		"@@drover@@ bolt open meta.db: read-only file system\n":          "the kubelet cannot use it, because its plugin bolt did not load: open meta.db: read-only file system",
+		"a banner\n@@drover@@ cri invalid plugin config\n":               "the kubelet cannot use it, because its plugin cri did not load: invalid plugin config",
+	} {
+		if got := pluginTrouble(out); got.Text != want || (got.Verdict == Well) != (want == "") {
+			t.Errorf("%q: %+v", out, got)
+		}
 	}
 }
