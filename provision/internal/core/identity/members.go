@@ -77,7 +77,8 @@ func replaced(h inventory.Host, snap probe.Snapshot, reached bool, m cluster.Mac
 		return &diag.Problem{
 			Summary: fmt.Sprintf("etcd knows %s at %s, and the inventory has it at %s", h.Name, m.Address, h.Address),
 			Detail:  "drover cannot move a master to another address: etcd's members find each other by it.",
-			Fix:     back,
+			Fix: fmt.Sprintf("give it the address %s again, also in the inventory; or, while the other masters have a quorum, "+
+				"`drover reset %s`, then `drover node replace %[2]s`", m.Address, h.Name),
 		}
 	// Both must be missing: an interrupted bootstrap leaves etcd data, but no membership file yet.
 	case reached && !noted && !data && m.Etcd != nil:

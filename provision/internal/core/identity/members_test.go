@@ -54,7 +54,7 @@ func TestAMachineDoesNotBecomeAMemberByItsName(t *testing.T) {
   11 | kube_master "m1" { address = "10.90.0.99" }
      |                              ^^^^^^^^^^^^
   drover cannot move a master to another address: etcd's members find each other by it.
-  fix: set its address back to 10.90.0.11; to put another machine in its place, use ` + "`drover node replace m1`" + `
+  fix: give it the address 10.90.0.11 again, also in the inventory; or, while the other masters have a quorum, ` + "`drover reset m1`, then `drover node replace m1`" + `
 `},
 		"a master that was made anew": {change: func(s map[string]probe.Snapshot) { s["m1"] = bare },
 			want: `c.hcl:11:30: error: m1 belongs to no cluster, but etcd has a member of that name

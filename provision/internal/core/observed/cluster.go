@@ -2,8 +2,10 @@ package observed
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/balancing"
@@ -13,6 +15,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/fleet/history"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // This file holds the second half of Collect: after the hosts have been read over SSH, it queries the Kubernetes API
@@ -39,12 +43,39 @@ func (c *collector) askCluster(ctx context.Context) {
 		}
 		return
 	}
+	c.awaitLastHeartbeats(ctx)
 	c.askMembers(ctx, access)
 	c.askMachines(ctx)
 	// With given keys this is the last time that etcd can be asked: see useGivenKeys.
 	c.askEtcd(ctx, c.mastersJoin() || c.mastersLeave() || c.want.Versions != nil || c.want.GivenKeys != nil || c.KeysDiffer())
 	if c.newcomers() {
 		c.Runs = c.reader.Runs(ctx)
+	}
+}
+
+// silenceLimit is how long a Node may count as alive after its kubelet has stopped. Kubernetes takes 50 seconds.
+const silenceLimit = 75 * time.Second
+
+// awaitLastHeartbeats waits until the Node of a master that was just reset at a new address counts as lost. Its last
+// heartbeats would pass for those of a previous machine. If they go on, or cannot be read, the assessment refuses.
+func (c *collector) awaitLastHeartbeats(ctx context.Context) {
+	for _, h := range c.Cluster.KubeMasters {
+		snap, probed := c.Probes[h.Name]
+		if !c.want.Replaces(h.Name) || !probed || identity.HasNote(snap) || snap.MachineID == "" || c.API.Err != nil {
+			continue
+		}
+		own := func(n kube.NodeState) bool {
+			return n.Name == h.Name && n.Machine == snap.MachineID && n.KubeletAlive && n.IsElsewhere(h.Address)
+		}
+		_ = wait.For(ctx, wait.Condition{
+			What: "the last heartbeat of " + h.Name + " to expire", Limit: silenceLimit, Every: 2 * time.Second,
+			Check: func(ctx context.Context) error {
+				if nodes, _ := c.State.Access.NodeStates(ctx); slices.ContainsFunc(nodes, own) {
+					return errors.New("its Node counts as alive")
+				}
+				return nil
+			},
+		}, nil)
 	}
 }
 
