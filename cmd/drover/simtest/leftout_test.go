@@ -60,7 +60,12 @@ func TestNoQuorumRestsOnAFullMaster(t *testing.T) {
 	f := settled(t, fleettest.Config{Masters: 3, Nodes: 1})
 	f.Host("kube-master-3").Full.Store(true)
 	says(t, said(t, f, 69, "node", "remove", "kube-master-2", "--auto-approve"), "cannot be removed", "kube-master-3: 0 KiB is free")
-	f.Host("kube-master-2").Machine.Edit(func(s *hosttest.State) { delete(s.Files, "/etc/systemd/system/etcd.service") })
+	f.Host("kube-master-2").Machine.Edit(func(s *hosttest.State) {
+		const path = "/etc/systemd/system/etcd.service"
+		file := s.Files[path]
+		file.Content += "# edited\n"
+		s.Files[path] = file
+	})
 	out, _ := f.Command(drover, "apply", "--auto-approve").CombinedOutput()
 	says(t, string(out), "its etcd is not counted on")
 }
