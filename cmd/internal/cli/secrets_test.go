@@ -107,11 +107,14 @@ bigip "f5-a" {
 		})
 	}
 	for _, format := range []string{"text", "json"} {
-		// The first refusal ends the host's chain: what makes secrets is to be under way.
-		begun, let := held(f.machines[0])
+		// No change begins on a host after one has failed there. So all that can fail waits until the secrets are under way.
+		free := make(chan struct{})
+		let := sync.OnceFunc(func() { close(free) })
 		defer let() // the fleet ends only without commands under way
+		for _, change := range []string{"drover-write-files", "install", "# drover packages", "# drover artifact", "# drover start"} {
+			f.machines[0].Precede(change, func(*hosttest.State, hosttest.Call) { <-free })
+		}
 		r := start(t, f.drover(t, "--var", "password="+sudoSecret, "--log-format", format, "apply", "--auto-approve"))
-		waitFor(t, "a write", begun)
 		f.awaitStarted(t, "/encryption-config.yaml", "/pki/ca.key", "/pki/etcd/ca.key", "/pki/sa.key")
 		let()
 		r.end(t, limitOfRun)

@@ -54,7 +54,11 @@ func (m machine) run(ctx context.Context, c host.Cmd) (host.Result, error) {
 		}
 		cmd.Stdin = strings.NewReader(own(string(text)))
 	}
-	return hosttest.Exec(cmd)
+	res, err := hosttest.Exec(cmd)
+	if ctx.Err() != nil { // as over SSH, a command that was cut off has no exit code
+		return res, ctx.Err()
+	}
+	return res, err
 }
 
 func (m machine) Probe(ctx context.Context, c host.Cmd) (host.Result, error) { return m.run(ctx, c) }
