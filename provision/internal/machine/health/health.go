@@ -74,7 +74,7 @@ func Ask(ctx context.Context, on Host, c *inventory.Cluster, h inventory.Host, u
 
 func ask(ctx context.Context, on Host, unit, url string) Answer {
 	if unit == manifests.ContainerdUnit {
-		return askContainerd(ctx, on)
+		return askContainerd(ctx, on, "/opt/drover/containerd/current/bin/ctr", limit)
 	}
 	if url == "" {
 		return Answer{Unasked, "the inventory leaves no health port to ask"}
@@ -170,8 +170,9 @@ func forwards(ctx context.Context, on Host) error {
 //go:embed containerd.sh
 var containerdScript host.Code
 
-func askContainerd(ctx context.Context, on Host) Answer {
-	text := host.Header("containerd", [][2]string{{"seconds", fmt.Sprint(limit.Seconds())}, {"socket", manifests.ContainerdSocket}}...) + containerdScript
+// askContainerd asks with the program ctr, for up to limit.
+func askContainerd(ctx context.Context, on host.Reader, ctr string, limit time.Duration) Answer {
+	text := host.Header("containerd", [][2]string{{"ctr", ctr}, {"seconds", fmt.Sprint(limit.Seconds())}, {"socket", manifests.ContainerdSocket}}...) + containerdScript
 	a, err := host.Query(ctx, on, "ask containerd", host.Script{Text: text, Limit: 2 * limit}.Cmd(), func(res host.Result) (Answer, error) {
 		if res.Exit == 124 {
 			return Answer{Silent, "does not answer on " + manifests.ContainerdSocket}, nil

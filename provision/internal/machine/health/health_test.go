@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
@@ -91,14 +92,21 @@ func TestContainerdIsAskedAgain(t *testing.T) {
 	asked := t.TempDir() + "/asked"
 	hosttest.Programs(t, map[string]string{"sleep": "", "ctr": `echo "$*" >>` + asked + `; [ "$(wc -l <` + asked + `)" -gt 1 ] &&
 		case $* in *==bolt) printf 'Error:\n     Message:   invalid database\n' ;; esac`})
-	script := host.Header("containerd", [][2]string{{"seconds", "60"}, {"socket", "/a socket"}}...) + containerdScript
-	script = host.Code(strings.Replace(string(script), "/opt/drover/containerd/current/bin/", "", 1))
-	res, err := hosttest.Local{}.Probe(t.Context(), host.Script{Text: script}.Cmd())
-	if text, _ := os.ReadFile(asked); err != nil || res.Exit != 0 || strings.Count(string(text), "--address /a socket version\n") != 2 {
-		t.Errorf("%q, %v, %v", text, err, res.Err())
+	got := askContainerd(t.Context(), hosttest.Local{}, "ctr", time.Minute)
+	if text, _ := os.ReadFile(asked); strings.Count(string(text), " version\n") != 2 || got.Text != DamagedDatabase+": invalid database" {
+		t.Errorf("%+v after %q", got, text)
 	}
-	if got := pluginTrouble(string(res.Stdout)); got.Text != DamagedDatabase+": invalid database" {
-		t.Errorf("%q is taken for %+v", res.Stdout, got)
+}
+
+// containerd is well only if its plugins were seen to be loaded.
+func TestPluginsThatAreNotListed(t *testing.T) {
+	for listing, want := range map[string]Verdict{"echo 'ID: cri'": Well, "true": Unhealthy, "exit 1": Unknown, "exit 124": Unknown} {
+		t.Run(listing, func(t *testing.T) {
+			hosttest.Programs(t, map[string]string{"ctr": `case $* in *==bolt) echo 'ID: bolt' ;; *==cri) ` + listing + ` ;; esac`})
+			if got := askContainerd(t.Context(), hosttest.Local{}, "ctr", time.Minute); got.Verdict != want {
+				t.Errorf("%+v, want the verdict %d", got, want)
+			}
+		})
 	}
 }
 
