@@ -11,7 +11,7 @@ import (
 
 // part is what this program is when it runs itself: the floor, or whoever starts
 // a command and tells what it took.
-const part = "DROVER_FLEETBENCH"
+const part = "DROVER_SIMTEST"
 
 // drover is the binary that is measured.
 var drover string
