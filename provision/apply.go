@@ -59,7 +59,7 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 		writers[name] = w
 	}
 	byID := p.proposal.Wanted.ByID()
-	releases := artifact.NewStore(fetcher(p.found.Cluster, c.options.Cache))
+	releases := artifact.NewStore(artifact.NewFetcher(p.found.Cluster, c.options.Cache))
 	defer releases.Close() // it holds only unlinked temporary files
 	// peers lets hosts download release files from each other. It is nil unless the inventory enables that.
 	peers := artifactPeers(p.found.Cluster, p.Plan, byID, sink, c.options.Now)

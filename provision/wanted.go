@@ -156,7 +156,7 @@ func (w *rendering) artifacts(ctx context.Context) (artifact.Lock, []byte, error
 	}
 	manifest, had := w.client.calico[w.Cluster.Calico.Version]
 	if !had {
-		if manifest, err = fetcher(w.Cluster, w.client.options.Cache).Small(ctx, artifact.CalicoManifest(w.Cluster), lock); err == nil {
+		if manifest, err = artifact.NewFetcher(w.Cluster, w.client.options.Cache).Small(ctx, artifact.CalicoManifest(w.Cluster), lock); err == nil {
 			w.client.calico[w.Cluster.Calico.Version] = manifest
 		}
 	}

@@ -1,3 +1,3 @@
-// Package inspect groups the commands that only read: status (the health of a cluster), readiness (preflight and
-// capacity), certs, and discover (inventories from what exists).
+// Package inspect groups the commands that change no cluster: status (the health of one), readiness (preflight and
+// capacity), certs, discover (inventories from what exists), and artifacts (the lock file).
 package inspect

@@ -11,6 +11,7 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/inspect/artifacts"
 )
 
 // This file implements the commands plan, apply, artifacts lock and bgp render. The "fleet's lock" in their help
@@ -191,7 +192,7 @@ func planFromFlags(a *app, c *cobra.Command, run runFlags, prune *pruneFlags) (*
 }
 
 func artifactsLockCommand(a *app) *cobra.Command {
-	var o provision.LockOptions
+	var o artifacts.Options
 	c := &cobra.Command{
 		Use:   "lock",
 		Short: "Fetch every release once and write its digest into the lock file",
@@ -213,7 +214,7 @@ their images are loaded manually.`,
 				return err
 			}
 			o.Cache = cacheDir()
-			return provision.LockArtifacts(c.Context(), cluster, o, func(component, version, digest string, published bool) {
+			return artifacts.Lock(c.Context(), cluster, o, func(component, version, digest string, published bool) {
 				// The digests are data, so they go to standard output.
 				line := fmt.Sprintf("%-34s %-8s %s", component, version, digest)
 				// The digest matches the checksum file that was published with the release.

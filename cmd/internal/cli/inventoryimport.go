@@ -18,7 +18,7 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/inspect/discover"
 )
 
 // This file implements `drover inventory import puppetdb`, which generates one file of the inventory from the hosts
@@ -108,7 +108,7 @@ func importPuppetDB(ctx context.Context, a *app, i *puppetImport) error {
 	if err != nil {
 		return err
 	}
-	found, err := provision.ImportPuppetDB(ctx, settings, manual, generated)
+	found, err := discover.ImportPuppetDB(ctx, settings, manual, generated)
 	if err != nil {
 		return err
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/inspect/discover"
 	"github.com/droverctl/drover/provision/inspect/readiness"
 )
 
@@ -23,7 +23,7 @@ import (
 
 // firstInventory holds the arguments and flags of `drover inventory init`.
 type firstInventory struct {
-	provision.DraftRequest
+	discover.DraftRequest
 	out  string // the output file; "-" is standard output
 	next string // the -i flag for the suggested next command
 }
@@ -85,7 +85,7 @@ func initInventory(ctx context.Context, a *app, i *firstInventory) error {
 			return err
 		}
 	}
-	d, unreachable, err := provision.DraftInventory(ctx, i.DraftRequest, a.runOptions(nil))
+	d, unreachable, err := discover.DraftInventory(ctx, i.DraftRequest, a.runOptions(nil).Options)
 	if err := requireAllReached(ctx, a, "could not be asked", unreachable); err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func requireAllReached(ctx context.Context, a *app, what string, unreachable map
 
 // tryInventory verifies the generated inventory d before it is written. It loads d from memory, and logs in to the
 // hosts with d's names, addresses and sudo settings, as later commands will.
-func tryInventory(ctx context.Context, a *app, i *firstInventory, d provision.Draft) error {
+func tryInventory(ctx context.Context, a *app, i *firstInventory, d discover.Draft) error {
 	name := i.out
 	if name == "-" {
 		name = "cluster.hcl"
@@ -206,7 +206,7 @@ func tryInventory(ctx context.Context, a *app, i *firstInventory, d provision.Dr
 
 // writeFirst prints the notes about the generated inventory, writes it to a new file or to standard output, and
 // suggests the next command.
-func writeFirst(a *app, i *firstInventory, d provision.Draft) error {
+func writeFirst(a *app, i *firstInventory, d discover.Draft) error {
 	for _, n := range d.Notes {
 		a.view.Note(n)
 	}

@@ -10,17 +10,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/droverctl/drover/cmd/internal/kubeconfig"
+	"github.com/droverctl/drover/cmd/internal/kubeconfigfile"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/listing"
+	"github.com/droverctl/drover/provision/operation/kubeconfig"
 )
 
 // kubeconfigCommand returns `drover kubeconfig`, which gives kubectl access to the cluster.
 func kubeconfigCommand(a *app) *cobra.Command {
 	name := ""
-	var request provision.KubeconfigRequest
+	var request kubeconfig.Request
 	c := &cobra.Command{
 		Use:   "kubeconfig [FILE]",
 		Short: "Add the cluster to your kubeconfig, or print one",
@@ -69,11 +69,11 @@ administrator's certificate without it. That one cannot be revoked.`,
 			if err != nil {
 				return err
 			}
-			content, err := provision.Kubeconfig(c.Context(), cluster, request, a.runOptions(nil))
+			content, err := kubeconfig.Issue(c.Context(), cluster, request, a.runOptions(nil).Options)
 			if err != nil {
 				return err
 			}
-			login, err := kubeconfig.NewLogin(name, content)
+			login, err := kubeconfigfile.NewLogin(name, content)
 			if err != nil {
 				return err
 			}
@@ -98,30 +98,30 @@ administrator's certificate without it. That one cannot be revoked.`,
 
 // kubeconfigFile returns the file to merge into, or nil for standard output. given holds the command's arguments,
 // and name is the name of the context.
-func kubeconfigFile(given []string, name string) (*kubeconfig.File, error) {
+func kubeconfigFile(given []string, name string) (*kubeconfigfile.File, error) {
 	switch {
 	case len(given) == 0:
-		f, err := kubeconfig.Default(name)
+		f, err := kubeconfigfile.Default(name)
 		return &f, err
 	case given[0] == "-":
 		return nil, nil
 	case given[0] == "":
 		return nil, usageError("the name of the file is empty")
 	}
-	f := kubeconfig.File{Path: given[0]}
+	f := kubeconfigfile.File{Path: given[0]}
 	return &f, f.Check()
 }
 
 // mergeKubeconfig adds the login to the file and prints a kubectl command to try. named means that
 // the user chose the file, so kubectl needs --kubeconfig.
-func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfig.File, login kubeconfig.Login, named bool) error {
+func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfigfile.File, login kubeconfigfile.Login, named bool) error {
 	again, use := c.CommandPath(), "kubectl"
 	if named {
 		again += " " + host.Quote(file.Path)
 		use += " --kubeconfig " + host.Quote(file.Path)
 	}
 	out, err := file.Merge(c.Context(), login)
-	if conflict := (*kubeconfig.ConflictError)(nil); errors.As(err, &conflict) {
+	if conflict := (*kubeconfigfile.ConflictError)(nil); errors.As(err, &conflict) {
 		return diag.WithFix(err, fmt.Sprintf("`%s --context NAME` adds this cluster by another name; if the other is gone for good: `%s`",
 			again, deleteCommands(conflict)))
 	}
@@ -160,7 +160,7 @@ func redirectTarget(out io.Writer) fs.FileInfo {
 }
 
 // deleteCommands returns the kubectl commands that delete the conflicting entries.
-func deleteCommands(e *kubeconfig.ConflictError) string {
+func deleteCommands(e *kubeconfigfile.ConflictError) string {
 	var all []string
 	for _, c := range e.Conflicts {
 		all = append(all, fmt.Sprintf("kubectl --kubeconfig %s config delete-%s %s", host.Quote(e.File), c.Kind, host.Quote(e.Name)))

@@ -8,22 +8,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/view"
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/operation/kubeconfig"
 )
 
 // This file has the flags that say for whom a kubeconfig is, `drover kubeconfig list` and `drover kubeconfig revoke`.
 
-func accessFlags(c *cobra.Command, r *provision.KubeconfigRequest) {
+func accessFlags(c *cobra.Command, r *kubeconfig.Request) {
 	c.Flags().StringVar(&r.Name, "user", "", "`name` by which it is listed and revoked (default: your login, also under sudo)")
-	c.Flags().StringVar(&r.Role, "role", provision.AdminRole, "`ClusterRole` that it has in all namespaces, such as view")
+	c.Flags().StringVar(&r.Role, "role", kubeconfig.AdminRole, "`ClusterRole` that it has in all namespaces, such as view")
 	c.Flags().DurationVar(&r.For, "for", 8*time.Hour, "how long it lasts, at most 8760h")
 	c.Flags().BoolVar(&r.Emergency, "emergency", false, "do without the API: it cannot be revoked, and lasts 1h unless --for says otherwise")
 	_ = c.RegisterFlagCompletionFunc("role", // fails only for an unknown flag
-		cobra.FixedCompletions([]string{"view", "edit", "admin", provision.AdminRole}, cobra.ShellCompDirectiveNoFileComp))
+		cobra.FixedCompletions([]string{"view", "edit", "admin", kubeconfig.AdminRole}, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // completeRequest fills in the defaults that depend on the caller and on other flags, and checks the request.
-func completeRequest(c *cobra.Command, r *provision.KubeconfigRequest) error {
+func completeRequest(c *cobra.Command, r *kubeconfig.Request) error {
 	if !c.Flags().Changed("user") {
 		r.Name = "operator"
 		if name := os.Getenv("SUDO_USER"); name != "" {
@@ -54,7 +54,7 @@ Those made with --emergency or by earlier versions of drover are not listed.`,
 			if err != nil {
 				return err
 			}
-			all, err := provision.Kubeconfigs(c.Context(), cluster, a.runOptions(nil))
+			all, err := kubeconfig.List(c.Context(), cluster, a.runOptions(nil).Options)
 			if err != nil {
 				return err
 			}
@@ -84,7 +84,7 @@ also other credentials. See ` + "`drover help access`" + `.`,
 			if err != nil {
 				return err
 			}
-			revoked, err := provision.RevokeKubeconfigs(c.Context(), cluster, given[0], a.runOptions(nil))
+			revoked, err := kubeconfig.Revoke(c.Context(), cluster, given[0], a.runOptions(nil).Options)
 			if err != nil {
 				return err
 			}

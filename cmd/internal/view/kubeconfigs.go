@@ -5,18 +5,18 @@ import (
 	"strings"
 	"time"
 
-	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/listing"
+	"github.com/droverctl/drover/provision/operation/kubeconfig"
 )
 
 type kubeconfigsJSON struct {
-	SchemaVersion int               `json:"schema_version"`
-	Cluster       string            `json:"cluster"`
-	Kubeconfigs   []provision.Grant `json:"kubeconfigs"`
+	SchemaVersion int                `json:"schema_version"`
+	Cluster       string             `json:"cluster"`
+	Kubeconfigs   []kubeconfig.Grant `json:"kubeconfigs"`
 }
 
 // Kubeconfigs prints the result of `drover kubeconfig list`.
-func (v View) Kubeconfigs(cluster string, all []provision.Grant, now time.Time, f Format) error {
+func (v View) Kubeconfigs(cluster string, all []kubeconfig.Grant, now time.Time, f Format) error {
 	if f == JSON {
 		return v.json(kubeconfigsJSON{1, cluster, all})
 	}
@@ -39,7 +39,7 @@ func (v View) Kubeconfigs(cluster string, all []provision.Grant, now time.Time, 
 }
 
 // Revoked prints the result of `drover kubeconfig revoke`.
-func (v View) Revoked(all []provision.Grant) error {
+func (v View) Revoked(all []kubeconfig.Grant) error {
 	for _, g := range all {
 		if err := v.Line(fmt.Sprintf("revoked %s (%s)", g.User, g.Role)); err != nil {
 			return err

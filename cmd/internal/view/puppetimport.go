@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/inspect/discover"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -12,18 +12,18 @@ import (
 // an inventory file. A row is the block of one host in that file.
 type PuppetImport struct {
 	File             string
-	Found            provision.Import // the rows, their changes since the last import, and notes about hosts
-	Changed, Written bool             // the new content differs from the file's; the file was written
+	Found            discover.Import // the rows, their changes since the last import, and notes about hosts
+	Changed, Written bool            // the new content differs from the file's; the file was written
 }
 
 type puppetImportJSON struct {
-	SchemaVersion int                      `json:"schema_version"`
-	File          string                   `json:"file"`
-	Changed       bool                     `json:"changed"` // the content of the file changes, or would
-	Written       bool                     `json:"written"`
-	Rows          int                      `json:"rows"`
-	Changes       []provision.ImportChange `json:"changes"`
-	Notes         []provision.ImportNote   `json:"notes"`
+	SchemaVersion int                     `json:"schema_version"`
+	File          string                  `json:"file"`
+	Changed       bool                    `json:"changed"` // the content of the file changes, or would
+	Written       bool                    `json:"written"`
+	Rows          int                     `json:"rows"`
+	Changes       []discover.ImportChange `json:"changes"`
+	Notes         []discover.ImportNote   `json:"notes"`
 }
 
 // PuppetImport prints the changed rows on standard output, and messages about hosts on standard error.
@@ -40,7 +40,7 @@ func (v View) PuppetImport(i PuppetImport, f Format) error {
 			subject = fmt.Sprintf("%s (%s)", n.Host, n.Certname)
 		}
 		text := fmt.Sprintf("%s: %s", v.inline(subject), v.inline(n.Text))
-		if provision.ImportSettled(n) { // the note needs no action from the operator
+		if discover.ImportSettled(n) { // the note needs no action from the operator
 			v.Note(text)
 		} else {
 			v.Warn("%s", text)
@@ -57,8 +57,8 @@ func (v View) PuppetImport(i PuppetImport, f Format) error {
 }
 
 // importLine describes the change of one row.
-func importLine(c provision.ImportChange) string {
-	sign := map[string]string{string(provision.ImportAdd): "+", string(provision.ImportUpdate): "~", string(provision.ImportDrop): "-"}[string(c.Action)]
+func importLine(c discover.ImportChange) string {
+	sign := map[string]string{string(discover.ImportAdd): "+", string(discover.ImportUpdate): "~", string(discover.ImportDrop): "-"}[string(c.Action)]
 	var words []string
 	for _, f := range c.Fields {
 		switch {

@@ -1,3 +1,3 @@
-// Package discover groups what writes an inventory from what exists: draft from what hosts say over SSH, for `drover
-// inventory init`, and intake from PuppetDB, for `drover inventory import`.
+// Package discover makes an inventory from what exists: from what hosts say over SSH, for `drover inventory init`, and
+// from PuppetDB, for `drover inventory import`. It does the reading; the packages below it are pure.
 package discover

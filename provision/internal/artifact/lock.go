@@ -10,12 +10,14 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"net"
 	"net/http"
 	"os"
 	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/google/renameio/v2"
 	"golang.org/x/sync/errgroup"
@@ -111,6 +113,15 @@ type Fetcher struct {
 	// Cache is a directory for small releases, so that reading the state of a cluster needs no
 	// mirror. Empty disables the cache.
 	Cache string
+}
+
+// NewFetcher returns a Fetcher that downloads to this machine. cache is a directory, or "" for none.
+func NewFetcher(c *inventory.Cluster, cache string) Fetcher {
+	dialer := net.Dialer{Timeout: 10 * time.Second}
+	return Fetcher{Cluster: c, Cache: cache, Client: &http.Client{
+		Timeout:   10 * time.Minute,
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: 10 * time.Second},
+	}}
 }
 
 // maxDownloads is the number of parallel downloads.

@@ -1,4 +1,4 @@
-package provision
+package artifacts
 
 import (
 	"errors"
@@ -32,7 +32,7 @@ func TestReleasesAreLockedWithoutARegistry(t *testing.T) {
 		Mirror: mirror.URL, Registry: strings.TrimPrefix(dead.URL, "http://"), RegistryHTTP: true,
 		Lock: filepath.Join(t.TempDir(), "lock.json"),
 	}
-	err := LockArtifacts(t.Context(), c, LockOptions{}, func(string, string, string, bool) {})
+	err := Lock(t.Context(), c, Options{}, func(string, string, string, bool) {})
 	var unreachable *host.UnreachableError
 	if !errors.As(err, &unreachable) || !strings.Contains(err.Error(), artifact.PauseImage(c)) || !strings.Contains(err.Error(), artifact.CoreDNSImage(c)) {
 		t.Errorf("%v", err)

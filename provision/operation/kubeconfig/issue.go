@@ -1,4 +1,4 @@
-package provision
+package kubeconfig
 
 import (
 	"context"
@@ -20,11 +20,11 @@ import (
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
-// Kubeconfig issues a kubeconfig. It is secret: it contains a new key and a client certificate. Kubeconfig connects
+// Issue returns a new kubeconfig. It is secret: it contains a new key and a client certificate. Issue connects
 // only to masters, and needs just one that holds the CA keys and, unless r.Emergency, an API that accepts writes.
 // The server is the inventory's API endpoint if there is one, and otherwise the first master whose API
 // server is ready. If no master answers, the error lists each attempt.
-func Kubeconfig(ctx context.Context, c *inventory.Cluster, r KubeconfigRequest, o Options) ([]byte, error) {
+func Issue(ctx context.Context, c *inventory.Cluster, r Request, o fleet.Options) ([]byte, error) {
 	if err := r.Check(); err != nil {
 		return nil, err
 	}
@@ -77,8 +77,8 @@ type signer struct {
 }
 
 // connectSigner connects to the masters, and reads the CAs from one of them.
-func connectSigner(ctx context.Context, c *inventory.Cluster, o Options) (_ signer, err error) {
-	s := observed.ReadOnly(c, o.Options)
+func connectSigner(ctx context.Context, c *inventory.Cluster, o fleet.Options) (_ signer, err error) {
+	s := observed.ReadOnly(c, o)
 	defer func() {
 		if err != nil {
 			s.Fleet.Close()
@@ -152,7 +152,7 @@ func findCAHolder(ctx context.Context, c *inventory.Cluster, seen map[string]pro
 		}
 	}
 	if ctx.Err() != nil {
-		return "", &ProbeInterruptedError{Cause: context.Cause(ctx), Hosts: silent}
+		return "", &observed.InterruptedError{Cause: context.Cause(ctx), Hosts: silent}
 	}
 	if len(seen) == 0 {
 		return "", fleet.WithUnreachable(unreachable, fmt.Errorf("a master has to sign the certificate, and none could be reached; tried: %s", strings.Join(tried, ", ")))

@@ -1,21 +1,18 @@
-package provision
+package artifacts
 
 import (
 	"context"
 	"fmt"
-	"net"
-	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 )
 
-// LockOptions configure LockArtifacts.
-type LockOptions struct {
+// Options configure Lock.
+type Options struct {
 	Replace       bool   // replace the digests of releases that have changed
 	ReplaceImages bool   // replace the digests of images that have changed
 	NoImages      bool   // use images by tag, and drop their digests
@@ -24,16 +21,16 @@ type LockOptions struct {
 	Via []string
 }
 
-// LockArtifacts downloads every release file (binary, archive or manifest) that the inventory needs, and pins its
+// Lock downloads every release file (binary, archive or manifest) that the inventory needs, and pins its
 // digest in the lock file, along with the digests of the cluster's images. Existing digests are replaced only on
 // request. The digests of releases are saved even if those of images cannot be resolved. onLocked is called for
 // each pinned digest; published is true if the digest matches the publisher's checksum file.
-func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, onLocked func(component, version, digest string, published bool)) error {
+func Lock(ctx context.Context, c *inventory.Cluster, o Options, onLocked func(component, version, digest string, published bool)) error {
 	have, err := artifact.ReadLock(c.Artifacts.Lock)
 	if err != nil {
 		return err
 	}
-	from := fetcher(c, o.Cache)
+	from := artifact.NewFetcher(c, o.Cache)
 	releases := artifact.All(c)
 	for _, version := range o.Via {
 		other := *c
@@ -78,13 +75,4 @@ func LockArtifacts(ctx context.Context, c *inventory.Cluster, o LockOptions, onL
 		return fmt.Errorf("the releases are locked, but not all images; hosts pull images without a digest by tag:\n%w", unlocked)
 	}
 	return nil
-}
-
-// fetcher returns a fetcher that downloads to this machine.
-func fetcher(c *inventory.Cluster, cache string) artifact.Fetcher {
-	dialer := net.Dialer{Timeout: 10 * time.Second}
-	return artifact.Fetcher{Cluster: c, Cache: cache, Client: &http.Client{
-		Timeout:   10 * time.Minute,
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: 10 * time.Second},
-	}}
 }

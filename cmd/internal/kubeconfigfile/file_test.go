@@ -1,4 +1,4 @@
-package kubeconfig_test
+package kubeconfigfile_test
 
 import (
 	"crypto"
@@ -21,7 +21,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/droverctl/drover/cmd/internal/kubeconfig"
+	"github.com/droverctl/drover/cmd/internal/kubeconfigfile"
 )
 
 // authority is a cluster's CA.
@@ -68,7 +68,7 @@ func text(c *x509.Certificate) []byte {
 }
 
 // login makes a new certificate of the CA, and of it a login.
-func (a authority) login(t *testing.T, name, server string) kubeconfig.Login {
+func (a authority) login(t *testing.T, name, server string) kubeconfigfile.Login {
 	t.Helper()
 	cert := a.sign(t, &x509.Certificate{SerialNumber: big.NewInt(time.Now().UnixNano()), NotAfter: time.Now().Add(time.Hour)}, newKey(t))
 	config := api.NewConfig()
@@ -78,14 +78,14 @@ func (a authority) login(t *testing.T, name, server string) kubeconfig.Login {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := kubeconfig.NewLogin(name, content)
+	l, err := kubeconfigfile.NewLogin(name, content)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return l
 }
 
-func merge(t *testing.T, f kubeconfig.File, l kubeconfig.Login) kubeconfig.Outcome {
+func merge(t *testing.T, f kubeconfigfile.File, l kubeconfigfile.Login) kubeconfigfile.Outcome {
 	t.Helper()
 	out, err := f.Merge(t.Context(), l)
 	if err != nil {
@@ -137,7 +137,7 @@ func TestMergeKeepsWhatIsThere(t *testing.T) {
 	}
 	before := load(t, path)
 	a := newAuthority(t, newKey(t))
-	if out := merge(t, kubeconfig.File{Path: link}, a.login(t, "prod", "https://one")); out.Renewed || out.Current {
+	if out := merge(t, kubeconfigfile.File{Path: link}, a.login(t, "prod", "https://one")); out.Renewed || out.Current {
 		t.Errorf("%+v", out)
 	}
 	after := load(t, path)
@@ -166,7 +166,7 @@ func TestMergeKeepsWhatIsThere(t *testing.T) {
 
 // A login is renewed in its place, also after the CA was renewed; what the user added stays.
 func TestMergeRenews(t *testing.T) {
-	f := kubeconfig.File{Path: filepath.Join(t.TempDir(), "new", "config")}
+	f := kubeconfigfile.File{Path: filepath.Join(t.TempDir(), "new", "config")}
 	key := newKey(t)
 	if out := merge(t, f, newAuthority(t, key).login(t, "prod", "https://one")); out.Renewed || !out.Current {
 		t.Errorf("%+v", out)
@@ -198,7 +198,7 @@ func TestMergeRenews(t *testing.T) {
 // What belongs to another cluster, or may, is refused, and the file stays as it is.
 func TestMergeRefuses(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
-	f := kubeconfig.File{Path: path}
+	f := kubeconfigfile.File{Path: path}
 	merge(t, f, newAuthority(t, newKey(t)).login(t, "prod", "https://one"))
 	former, err := os.ReadFile(path)
 	if err != nil {
@@ -218,7 +218,7 @@ func TestMergeRefuses(t *testing.T) {
 		write(t, path, c.content)
 		_, err := f.Merge(t.Context(), newAuthority(t, newKey(t)).login(t, c.name, "https://two"))
 		var kinds []string
-		if conflict := (*kubeconfig.ConflictError)(nil); errors.As(err, &conflict) {
+		if conflict := (*kubeconfigfile.ConflictError)(nil); errors.As(err, &conflict) {
 			for _, one := range conflict.Conflicts {
 				kinds = append(kinds, one.Kind)
 			}
@@ -230,7 +230,7 @@ func TestMergeRefuses(t *testing.T) {
 			t.Errorf("%s: the file was changed: %v\n%s", c.name, err, now)
 		}
 	}
-	if err := (kubeconfig.File{Path: os.DevNull}).Check(); err == nil {
+	if err := (kubeconfigfile.File{Path: os.DevNull}).Check(); err == nil {
 		t.Error("a device is a kubeconfig")
 	}
 }
@@ -241,12 +241,12 @@ func TestMergeWaitsForTheLock(t *testing.T) {
 	l := newAuthority(t, newKey(t)).login(t, "prod", "https://one")
 	write(t, path+".lock", "")
 	synctest.Test(t, func(t *testing.T) {
-		_, err := kubeconfig.File{Path: path}.Merge(t.Context(), l)
+		_, err := kubeconfigfile.File{Path: path}.Merge(t.Context(), l)
 		if err == nil || !strings.Contains(err.Error(), "remove "+path+".lock") {
 			t.Errorf("%v", err)
 		}
 		time.AfterFunc(time.Second, func() { _ = os.Remove(path + ".lock") })
-		merge(t, kubeconfig.File{Path: path}, l)
+		merge(t, kubeconfigfile.File{Path: path}, l)
 	})
 }
 
@@ -258,16 +258,16 @@ func TestDefault(t *testing.T) {
 	write(t, first, "kind: Config\n")
 	write(t, second, others)
 	for name, want := range map[string]string{"prod": first, "work": second, "me": second} {
-		if f, err := kubeconfig.Default(name); err != nil || f.Path != want || !f.HasCurrent {
+		if f, err := kubeconfigfile.Default(name); err != nil || f.Path != want || !f.HasCurrent {
 			t.Errorf("%s: %+v, %v", name, f, err)
 		}
 	}
 	t.Setenv("KUBECONFIG", absent)
-	if f, err := kubeconfig.Default("prod"); err != nil || f != (kubeconfig.File{Path: absent}) {
+	if f, err := kubeconfigfile.Default("prod"); err != nil || f != (kubeconfigfile.File{Path: absent}) {
 		t.Errorf("%+v, %v", f, err)
 	}
 	write(t, absent, "[]")
-	if _, err := kubeconfig.Default("prod"); err == nil {
+	if _, err := kubeconfigfile.Default("prod"); err == nil {
 		t.Error("a file that kubectl cannot read is none that is added to")
 	}
 }
@@ -276,7 +276,7 @@ func TestDefault(t *testing.T) {
 func TestMergeTellsNoSecret(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
 	write(t, path, "users:\n- {name: me, user: {token: hidden-1}}\n- {name: me, user: {token: hidden-2}}\n")
-	_, err := kubeconfig.File{Path: path}.Merge(t.Context(), newAuthority(t, newKey(t)).login(t, "prod", "https://one"))
+	_, err := kubeconfigfile.File{Path: path}.Merge(t.Context(), newAuthority(t, newKey(t)).login(t, "prod", "https://one"))
 	if err == nil || strings.Contains(err.Error(), "hidden") || !strings.Contains(err.Error(), "me") {
 		t.Errorf("it says %v", err)
 	}
@@ -286,7 +286,7 @@ func TestMergeTellsNoSecret(t *testing.T) {
 func TestMergeChoosesNoContextAmongOthers(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
 	write(t, path, strings.ReplaceAll(others, "current-context: work\n", ""))
-	out := merge(t, kubeconfig.File{Path: path}, newAuthority(t, newKey(t)).login(t, "prod", "https://one"))
+	out := merge(t, kubeconfigfile.File{Path: path}, newAuthority(t, newKey(t)).login(t, "prod", "https://one"))
 	if now := load(t, path).CurrentContext; out.Current || now != "" {
 		t.Errorf("%+v, and it is %q", out, now)
 	}
@@ -305,7 +305,7 @@ func TestMergeThroughALinkedDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	merge(t, kubeconfig.File{Path: filepath.Join(dir, "home/.kube/config")}, newAuthority(t, newKey(t)).login(t, "prod", "https://one"))
+	merge(t, kubeconfigfile.File{Path: filepath.Join(dir, "home/.kube/config")}, newAuthority(t, newKey(t)).login(t, "prod", "https://one"))
 	if load(t, filepath.Join(dir, "files/private/config")).Contexts["prod"] == nil {
 		t.Error("it went elsewhere")
 	}

@@ -1,4 +1,4 @@
-package provision
+package discover
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/droverctl/drover/provision/inspect/discover/draft"
 	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/fleet"
 )
 
 // Draft is a generated first inventory.
@@ -25,8 +26,8 @@ type DraftRequest struct {
 // DraftInventory gathers facts from hosts and generates an inventory of them. It changes nothing and needs no
 // root access. If any host is unreachable, no draft is returned: it might omit a master, or choose a cluster
 // network that overlaps one of that host's.
-func DraftInventory(ctx context.Context, r DraftRequest, o Options) (d Draft, unreachable map[string]error, err error) {
-	s := observed.ReadOnly(&inventory.Cluster{SSH: r.SSH}, o.Options)
+func DraftInventory(ctx context.Context, r DraftRequest, o fleet.Options) (d Draft, unreachable map[string]error, err error) {
+	s := observed.ReadOnly(&inventory.Cluster{SSH: r.SSH}, o)
 	defer s.Fleet.Close()
 	var hosts []inventory.Host
 	for _, name := range r.Hosts {

@@ -1,4 +1,4 @@
-package provision
+package kubeconfig
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/kubernetes/access"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/pki"
@@ -24,8 +25,8 @@ const AdminRole = "cluster-admin"
 // maxEmergency is how long a kubeconfig that cannot be revoked may last.
 const maxEmergency = 8 * time.Hour
 
-// KubeconfigRequest says for whom a kubeconfig is.
-type KubeconfigRequest struct {
+// Request says for whom a kubeconfig is.
+type Request struct {
 	Name string        // by which it is listed and revoked
 	Role string        // a ClusterRole
 	For  time.Duration // how long it lasts
@@ -34,7 +35,7 @@ type KubeconfigRequest struct {
 }
 
 // Check returns an error if no such kubeconfig can be issued.
-func (r KubeconfigRequest) Check() error {
+func (r Request) Check() error {
 	switch {
 	case !regexp.MustCompile(`^\w[\w.@-]{0,63}$`).MatchString(r.Name):
 		return fmt.Errorf("%q cannot be the name of a kubeconfig: give --user up to 64 letters, digits and . _ @ -", r.Name)
@@ -53,8 +54,8 @@ func (r KubeconfigRequest) Check() error {
 // Grant is the access of one kubeconfig.
 type Grant = access.Grant
 
-// Kubeconfigs returns the kubeconfigs that can be revoked, and those that have ended since the last one was issued.
-func Kubeconfigs(ctx context.Context, c *inventory.Cluster, o Options) (all []Grant, err error) {
+// List returns the kubeconfigs that can be revoked, and those that have ended since the last one was issued.
+func List(ctx context.Context, c *inventory.Cluster, o fleet.Options) (all []Grant, err error) {
 	s, err := connectSigner(ctx, c, o)
 	if err != nil {
 		return nil, err
@@ -67,9 +68,9 @@ func Kubeconfigs(ctx context.Context, c *inventory.Cluster, o Options) (all []Gr
 	return all, err
 }
 
-// RevokeKubeconfigs takes back all kubeconfigs with a name, or the one with that user name, and returns them. It is
+// Revoke takes back all kubeconfigs with a name, or the one with that user name, and returns them. It is
 // an error if there is none.
-func RevokeKubeconfigs(ctx context.Context, c *inventory.Cluster, name string, o Options) (found []Grant, err error) {
+func Revoke(ctx context.Context, c *inventory.Cluster, name string, o fleet.Options) (found []Grant, err error) {
 	s, err := connectSigner(ctx, c, o)
 	if err != nil {
 		return nil, err

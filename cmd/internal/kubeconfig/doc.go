@@ -1,3 +1,0 @@
-// Package kubeconfig merges a cluster's credentials into a kubeconfig file. It never overwrites
-// entries of other clusters.
-package kubeconfig
