@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/droverctl/drover/provision/internal/core/assess/quota"
+	"github.com/droverctl/drover/provision/internal/core/assess/etcdquota"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/plan/report"
 )
@@ -16,11 +16,11 @@ import (
 // A change may fail without etcd's own error, as when a kubelet cannot report that it is ready.
 func likelyCause(ctx context.Context, p *Plan, r report.Report) string {
 	api := p.found.State.Access
-	if len(r.Failed()) == 0 || r.Stopped != nil || slices.Contains(p.proposal.Heeds, quota.AlarmWithFix) || len(api.Masters) == 0 ||
+	if len(r.Failed()) == 0 || r.Stopped != nil || slices.Contains(p.proposal.Heeds, etcdquota.AlarmWithFix) || len(api.Masters) == 0 ||
 		!api.Masters[0].EtcdFull(ctx, api.Bundle, api.Now()) {
 		return ""
 	}
-	return quota.AlarmWithFix
+	return etcdquota.AlarmWithFix
 }
 
 // etcdAlarm returns a check that fails while etcd raises NOSPACE. A run that went on waiting for a write would keep
@@ -36,7 +36,7 @@ func etcdAlarm(api *cluster.Client) func(context.Context) error {
 			full, asked = api.Masters[0].EtcdFull(ctx, api.Bundle, api.Now()), time.Now()
 		}
 		if full {
-			return errors.New(quota.Alarm)
+			return errors.New(etcdquota.Alarm)
 		}
 		return nil
 	}

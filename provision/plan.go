@@ -11,9 +11,9 @@ import (
 	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/internal/core/assess"
-	"github.com/droverctl/drover/provision/internal/core/details"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/core/plandetails"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/internal/fleet"
@@ -72,7 +72,7 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error)
 	changes, unseen, err := compare(ctx, c.source(found.Cluster), found, proposal.Wanted)
 	if err == nil && !c.options.noDetails {
 		masters := cmp.Or(len(found.State.Masters), len(found.Cluster.KubeMasters))
-		details.Add(ctx, &changes, found.Cluster, masters, proposal.Wanted.Resources, c.reader)
+		plandetails.Add(ctx, &changes, found.Cluster, masters, proposal.Wanted.Resources, c.reader)
 	}
 	return &Plan{
 		Plan: changes, Unreachable: found.Unreachable, Waiting: found.Waiting, Notes: proposal.Notes,

@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/internal/core/observed"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -175,7 +175,7 @@ func (s *Support) readJournals(ctx context.Context, client *Client, r SupportReq
 		}
 		var errs []error
 		for _, unit := range unitsOf(client.cluster, name) {
-			text, err := evidence.Tail(ctx, client.fleet.Reader(name), unit, r.Entries)
+			text, err := diagnostics.Tail(ctx, client.fleet.Reader(name), unit, r.Entries)
 			if errs = append(errs, err); err == nil {
 				mu.Lock()
 				s.Journals = append(s.Journals, Journal{name, unit, text})

@@ -29,7 +29,7 @@ var layers = []struct {
 
 // pure packages turn data into data.
 var pure = []string{
-	"inventory", "manifests", "provision/inspect/discover/draft", "provision/inspect/discover/intake",
+	"inventory", "manifests", "provision/inspect/discover/fromhosts", "provision/inspect/discover/frompuppetdb",
 	"provision/internal/bigip/bgp", "provision/internal/checks/allocatable", "provision/internal/checks/capacity",
 	"provision/internal/checks/placement", "provision/internal/checks/preflight", "provision/internal/core/desired",
 	"provision/internal/kubernetes/calico", "provision/internal/machine/membership", "provision/internal/machine/ospackage",

@@ -3,13 +3,13 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/droverctl/drover/provision/operation/password"
+	"github.com/droverctl/drover/provision/operation/bgppassword"
 )
 
 // bgpPasswordCommand returns `drover bgp password`.
 func bgpPasswordCommand(a *app) *cobra.Command {
 	run := runFlags{done: "changed"}
-	var o password.Operation
+	var o bgppassword.Operation
 	var mesh bool
 	c := &cobra.Command{
 		Use:   "password [BIGIP...]",
@@ -33,7 +33,7 @@ If the command is interrupted, run it again.`,
 			}
 			o.BigIPs = names
 			if mesh {
-				o.Mesh = password.Random()
+				o.Mesh = bgppassword.Random()
 			} else if len(names) == 0 {
 				for _, f5 := range cluster.BigIPs {
 					o.BigIPs = append(o.BigIPs, f5.Name)

@@ -6,14 +6,14 @@ import (
 	"maps"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/inspect/discover/draft"
+	"github.com/droverctl/drover/provision/inspect/discover/fromhosts"
 	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/fleet"
 )
 
 // Draft is a generated first inventory.
-type Draft = draft.Draft
+type Draft = fromhosts.Draft
 
 // DraftRequest is the input of DraftInventory.
 type DraftRequest struct {
@@ -38,7 +38,7 @@ func DraftInventory(ctx context.Context, r DraftRequest, o fleet.Options) (d Dra
 	unreachable = s.Fleet.ConnectAll(ctx, hosts, nil)
 	seen, failed := readiness.SurveyHosts(ctx, s, inventory.Names(hosts))
 	maps.Copy(unreachable, failed)
-	in := draft.Inputs{Cluster: r.Cluster, Masters: r.Masters, SSH: r.SSH}
+	in := fromhosts.Inputs{Cluster: r.Cluster, Masters: r.Masters, SSH: r.SSH}
 	for _, name := range r.Hosts {
 		f, ok := seen[name]
 		if ok && !f.NetworkSeen {
@@ -46,12 +46,12 @@ func DraftInventory(ctx context.Context, r DraftRequest, o fleet.Options) (d Dra
 		}
 		if ok {
 			at := s.Fleet.Reached(name)
-			in.Hosts = append(in.Hosts, draft.Host{Given: name, Address: at.Address, Port: at.Port, HostKey: at.HostKey, Facts: f})
+			in.Hosts = append(in.Hosts, fromhosts.Host{Given: name, Address: at.Address, Port: at.Port, HostKey: at.HostKey, Facts: f})
 		}
 	}
 	if len(unreachable) > 0 {
 		return Draft{}, unreachable, nil
 	}
-	d, err = draft.Write(in)
+	d, err = fromhosts.Write(in)
 	return d, nil, err
 }

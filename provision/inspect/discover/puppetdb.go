@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/inspect/discover/intake"
+	"github.com/droverctl/drover/provision/inspect/discover/frompuppetdb"
 	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
 )
 
@@ -15,26 +15,26 @@ import (
 const importLimit = 2 * time.Minute
 
 // Import is the result of turning PuppetDB's hosts into rows: the generated host entries of an inventory.
-type Import = intake.Result
+type Import = frompuppetdb.Result
 
 // ImportChange is a change to a row, and ImportNote a remark about a host.
 type (
-	ImportChange = intake.Change
-	ImportNote   = intake.Note
+	ImportChange = frompuppetdb.Change
+	ImportNote   = frompuppetdb.Note
 )
 
 // The kinds of ImportChange.
 const (
-	ImportAdd    = intake.Add
-	ImportUpdate = intake.Update
-	ImportDrop   = intake.Drop
+	ImportAdd    = frompuppetdb.Add
+	ImportUpdate = frompuppetdb.Update
+	ImportDrop   = frompuppetdb.Drop
 )
 
 // ImportSettled reports whether an ImportNote is purely informational and needs no action from the operator. That
 // holds for a host that is written by hand in the inventory, one listed in puppetdb.ignore, and one that has no row
 // and whose Puppet role is neither that of masters nor that of nodes.
 func ImportSettled(n ImportNote) bool {
-	return n.Kind == intake.ByHand || n.Kind == intake.Ignored || n.Kind == intake.OtherRole && n.Host == ""
+	return n.Kind == frompuppetdb.ByHand || n.Kind == frompuppetdb.Ignored || n.Kind == frompuppetdb.OtherRole && n.Host == ""
 }
 
 // ImportPuppetDB queries PuppetDB for a cluster's hosts and turns them into rows. byHand is the hand-written part of
@@ -57,14 +57,14 @@ func ImportPuppetDB(ctx context.Context, settings inventory.PuppetDB, byHand *in
 	for _, h := range made {
 		others = append(others, h.Certname)
 	}
-	in := intake.Inputs{Settings: settings, ByHand: byHand, Made: made}
+	in := frompuppetdb.Inputs{Settings: settings, ByHand: byHand, Made: made}
 	if in.Nodes, in.Statuses, in.Now, err = c.Hosts(ctx, settings.Cluster, paths, others); err != nil {
 		return Import{}, err
 	}
 	if len(in.Nodes) == 0 {
 		return Import{}, fmt.Errorf("%w of cluster %q (pp_cluster in their certificates): nothing is changed; a new PuppetDB knows its hosts when their agents have run", ErrNoHosts, settings.Cluster)
 	}
-	out, problems := intake.Take(in)
+	out, problems := frompuppetdb.Take(in)
 	return out, problems.Err()
 }
 

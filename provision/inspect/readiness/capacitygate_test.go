@@ -14,8 +14,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/apply"
 	"github.com/droverctl/drover/provision/operation/remove"
@@ -81,7 +81,7 @@ func TestCapacityGate(t *testing.T) {
 	full := func(name string) func(map[string]Facts) {
 		return func(f map[string]Facts) {
 			one := f[name]
-			one.Disks = []survey.Disk{{Path: "/var/lib/kubelet", Mount: "/", Size: 100, Free: 1}}
+			one.Disks = []hostfacts.Disk{{Path: "/var/lib/kubelet", Mount: "/", Size: 100, Free: 1}}
 			f[name] = one
 		}
 	}

@@ -10,19 +10,19 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/checks/capacity"
+	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/checks/preflight"
-	"github.com/droverctl/drover/provision/internal/checks/reach"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/ospackage"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
 // This file gathers facts from all hosts of an inventory (a survey) and runs the preflight checks on them.
 
 // Facts describes one host: system, network, disks and more.
-type Facts = survey.Facts
+type Facts = hostfacts.Facts
 
 // Survey has the facts of an inventory's hosts.
 type Survey struct {
@@ -124,7 +124,7 @@ func (s surveyor) surveyAll(ctx context.Context) Survey {
 // have a password. Such a BIG-IP silently drops unsigned packets, so it is marked as Signed: a timeout there does
 // not prove that a firewall blocks the port.
 func (s surveyor) reachable(ctx context.Context, facts map[string]Facts, unreachable map[string]error, withPassword []string) (preflight.Reach, error) {
-	hosts := map[string]reach.Host{}
+	hosts := map[string]connectivity.Host{}
 	for _, name := range s.Fleet.Names() {
 		if unreachable[name] == nil {
 			hosts[name] = s.Fleet.Reader(name)
@@ -136,7 +136,7 @@ func (s surveyor) reachable(ctx context.Context, facts map[string]Facts, unreach
 			links[i].Listener = preflight.Signed
 		}
 	}
-	found, err := reach.Test(ctx, hosts, s.Fleet.Listen, links)
+	found, err := connectivity.Test(ctx, hosts, s.Fleet.Listen, links)
 	s.markKnownPeers(ctx, found.Attempts)
 	return found, err
 }
@@ -149,13 +149,13 @@ func SurveyHosts(ctx context.Context, s observed.Source, names []string) (seen m
 // survey is SurveyHosts. With the same command it queries the Puppet agents that check knows of. check may be nil.
 func (s surveyor) survey(ctx context.Context, names []string, check *puppetCheck) (seen map[string]Facts, failed map[string]error) {
 	commands := append(ospackage.Commands(ospackage.Of(s.Cluster)), "systemctl", "apt-get", "dnf")
-	scope := survey.Scope{Commands: commands, Units: preflight.Units(), Names: preflight.Names(s.Cluster), Files: preflight.Files(s.Cluster)}
+	scope := hostfacts.Scope{Commands: commands, Units: preflight.Units(), Names: preflight.Names(s.Cluster), Files: preflight.Files(s.Cluster)}
 	seen, failed = map[string]Facts{}, map[string]error{}
 	var mu sync.Mutex
 	names = slices.DeleteFunc(names, func(name string) bool { return !s.Fleet.Connected(name) })
 	s.Fleet.Each(names, func(_ int, name string) error {
 		query := check.script(name)
-		f, answer, err := survey.ProbeWith(ctx, s.Fleet.Reader(name), scope, s.Now, query)
+		f, answer, err := hostfacts.ProbeWith(ctx, s.Fleet.Reader(name), scope, s.Now, query)
 		if err == nil && query.Text != "" {
 			check.read(name, answer)
 		}

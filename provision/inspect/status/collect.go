@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
@@ -96,14 +96,14 @@ func (o *Observation) Status(ctx context.Context) Status {
 // diagnoseUnits finds out why units are not active. It checks only the first few, as one cause may stop many.
 func (o *Observation) diagnoseUnits(ctx context.Context, hosts []HostStatus) {
 	const most = 3
-	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
+	ctx, cancel := context.WithTimeout(ctx, diagnostics.Limit)
 	defer cancel()
 	asked := 0
 	for _, h := range hosts {
 		for i, c := range h.Components {
 			if o.Source.Fleet.Connected(h.Name) && !c.Up() && !c.Unstarted && c.State != "absent" && asked < most {
 				asked++
-				h.Components[i].Why = evidence.Unit(ctx, o.Source.Fleet.Reader(h.Name), c.Unit)
+				h.Components[i].Why = diagnostics.Unit(ctx, o.Source.Fleet.Reader(h.Name), c.Unit)
 			}
 		}
 	}

@@ -3,7 +3,7 @@ package status
 import (
 	"context"
 
-	"github.com/droverctl/drover/provision/internal/core/assess/quota"
+	"github.com/droverctl/drover/provision/internal/core/assess/etcdquota"
 	"github.com/droverctl/drover/provision/internal/etcd"
 )
 
@@ -11,13 +11,13 @@ import (
 func (o *Observation) etcdQuota(ctx context.Context, s etcd.Status) string {
 	_, alarm := s.Raising(etcd.NoSpace)
 	alarm = alarm || o.State.Etcd.Full // the member that raised it may be down, or removed
-	m := quota.Fullest(s.Members)
-	if !alarm && !quota.Near(m) {
+	m := etcdquota.Fullest(s.Members)
+	if !alarm && !etcdquota.Near(m) {
 		return ""
 	}
-	objects := quota.Objects{Err: o.State.API.Err}
+	objects := etcdquota.Objects{Err: o.State.API.Err}
 	if objects.Err == nil {
-		objects = quota.AskObjects(ctx, o.State.Access)
+		objects = etcdquota.AskObjects(ctx, o.State.Access)
 	}
-	return quota.Problem(m, alarm, objects)
+	return etcdquota.Problem(m, alarm, objects)
 }

@@ -3,7 +3,7 @@ package status
 import (
 	"context"
 
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 )
 
@@ -25,9 +25,9 @@ func (o *Observation) markHeld(ctx context.Context, hosts []HostStatus) (ps prob
 		if !h.Node.Held || !h.Node.Ready || h.Unreachable != "" {
 			continue
 		}
-		var gateway *evidence.Gateway
+		var gateway *diagnostics.Gateway
 		if node, _ := o.Cluster.Host(h.Name); len(ps) < maxCauses && o.Source.Fleet.Connected(h.Name) {
-			gateway, _ = evidence.FindGateway(ctx, o.Source.Fleet.Reader(h.Name), o.Cluster, node)
+			gateway, _ = diagnostics.FindGateway(ctx, o.Source.Fleet.Reader(h.Name), o.Cluster, node)
 		}
 		if gateway == nil { // it follows the faults of hosts and of BGP, which may be the cause
 			ps.add(harmLater, "`drover apply` tests it again, and says what fails", held, h.Name)

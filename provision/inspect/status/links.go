@@ -11,9 +11,9 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/checks/preflight"
-	"github.com/droverctl/drover/provision/internal/checks/reach"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 )
 
 // link is a connection that a host needs to a master.
@@ -55,10 +55,10 @@ func (o *Observation) brokenLinks(ctx context.Context) (broken []link, _ error) 
 	}
 	fails, closedPort := make([]bool, len(all)), netip.MustParseAddrPort("127.0.0.1:1")
 	errs := o.Source.Fleet.Each(names, func(i int, name string) error {
-		ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
+		ctx, cancel := context.WithTimeout(ctx, diagnostics.Limit)
 		defer cancel()
 		for range 2 {
-			outcome, err := reach.Ask(ctx, o.Source.Fleet.Reader(name), netip.AddrPortFrom(all[i].to.Address, all[i].port))
+			outcome, err := connectivity.Ask(ctx, o.Source.Fleet.Reader(name), netip.AddrPortFrom(all[i].to.Address, all[i].port))
 			if errors.As(err, new(*host.TunnelError)) { // forbidden; the others are outcomes
 				return nil
 			}
@@ -69,7 +69,7 @@ func (o *Observation) brokenLinks(ctx context.Context) (broken []link, _ error) 
 		}
 		// A hanging sshd looks like a blocked port. To rule that out, dial a closed local port, which a
 		// working sshd reports as refused at once.
-		outcome, err := reach.Ask(ctx, o.Source.Fleet.Reader(name), closedPort)
+		outcome, err := connectivity.Ask(ctx, o.Source.Fleet.Reader(name), closedPort)
 		if outcome == preflight.TimedOut {
 			return errors.New(name + ": its sshd does not answer")
 		}

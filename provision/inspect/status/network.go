@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/core/desired"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -22,7 +22,7 @@ const seeLog = "; see its log: "
 // networkTrouble returns, by node, why its calico-node pod is not ready. It skips nodes without a kubelet heartbeat,
 // whose pod status is outdated.
 func (o *Observation) networkTrouble(ctx context.Context) (map[string]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, evidence.Limit)
+	ctx, cancel := context.WithTimeout(ctx, diagnostics.Limit)
 	defer cancel()
 	api, err := o.State.API.Snapshot.API(ctx)
 	if err != nil {
@@ -55,7 +55,7 @@ func (o *Observation) blockingRules(ctx context.Context, broken []link) (ps prob
 	}
 	hosts := slices.Sorted(maps.Keys(unreached))
 	for _, name := range hosts[:min(len(hosts), most)] {
-		for _, r := range evidence.OutgoingRules(ctx, o.Source.Fleet.Reader(name), manifests.APIServerPort) {
+		for _, r := range diagnostics.OutgoingRules(ctx, o.Source.Fleet.Reader(name), manifests.APIServerPort) {
 			ps.add(harmHost, fmt.Sprintf("there, `sudo nft delete rule %s handle %s` removes it until it is set again", r.Chain, r.Handle),
 				"%s: its firewall has the rule `%s`", name, r.Text)
 		}

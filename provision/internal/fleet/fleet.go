@@ -15,8 +15,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/fleet/lock"
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/listener"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/internal/puppet"
 	"github.com/droverctl/drover/provision/plan/report"
 )
@@ -130,7 +130,7 @@ func (f *Fleet) SecretsReader(ctx context.Context, name string) (Reader, error) 
 	if h, _ := f.cluster.Host(name); waived || h.SSH.Become != inventory.BecomeSudo {
 		return r, nil
 	}
-	return r, survey.Unlogged(ctx, r, "would have to send secrets")
+	return r, hostfacts.Unlogged(ctx, r, "would have to send secrets")
 }
 
 // Connected reports whether there is a connection to a host.

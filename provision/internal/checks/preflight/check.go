@@ -6,7 +6,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
@@ -14,7 +14,7 @@ import (
 type Inputs struct {
 	Cluster *inventory.Cluster
 	// Facts holds what was read from each host to check, by host name.
-	Facts map[string]survey.Facts
+	Facts map[string]hostfacts.Facts
 	// Others identifies the inventory's remaining hosts, to detect a checked host that shares a name or ID with one.
 	Others map[string]Identity
 	// Reach holds the results of the connectivity tests.
@@ -38,7 +38,7 @@ type Identity struct{ Hostname, MachineID string }
 // subject is a host to check, with its facts.
 type subject struct {
 	inventory.Host
-	facts survey.Facts
+	facts hostfacts.Facts
 }
 
 // member reports whether the host has already joined a cluster managed by drover.

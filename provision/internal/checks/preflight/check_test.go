@@ -13,15 +13,15 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/ospackage"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
 // world is a cluster with the facts of its hosts.
 type world struct {
 	c *inventory.Cluster
-	f map[string]survey.Facts
+	f map[string]hostfacts.Facts
 	// How links end that do not come about, by "FROM TO PORT", and hosts that could
 	// not be asked; else all is well.
 	outcomes   map[string]Outcome
@@ -44,33 +44,33 @@ func well() *world {
 				{Role: inventory.RoleNode, Name: "n2", Address: netip.MustParseAddr("10.90.0.22")},
 			},
 		},
-		f: map[string]survey.Facts{}, outcomes: map[string]Outcome{}, mute: map[string]string{}, deaf: map[string]string{},
+		f: map[string]hostfacts.Facts{}, outcomes: map[string]Outcome{}, mute: map[string]string{}, deaf: map[string]string{},
 	}
 	for i, h := range w.c.Hosts() {
-		f := survey.Facts{
-			Host: h.Name, OS: survey.OS{ID: "debian", Version: "12", Name: "Debian 12"}, Kernel: "6.1.0", Arch: "x86_64",
+		f := hostfacts.Facts{
+			Host: h.Name, OS: hostfacts.OS{ID: "debian", Version: "12", Name: "Debian 12"}, Kernel: "6.1.0", Arch: "x86_64",
 			Hostname:  h.Name,
 			MachineID: fmt.Sprint("id", i), ProductUUID: fmt.Sprint("uuid", i), BootID: fmt.Sprint("boot", i),
 			Cgroup:      2,
 			Commands:    map[string]bool{},
-			Features:    map[string]survey.Answer{survey.Overlay: survey.Yes, survey.Conntrack: survey.Yes, survey.NFTables: survey.Unknown, survey.IPForward: survey.Yes},
+			Features:    map[string]hostfacts.Answer{hostfacts.Overlay: hostfacts.Yes, hostfacts.Conntrack: hostfacts.Yes, hostfacts.NFTables: hostfacts.Unknown, hostfacts.IPForward: hostfacts.Yes},
 			NetworkSeen: true,
-			Interfaces: []survey.Interface{
+			Interfaces: []hostfacts.Interface{
 				{Name: "lo", MTU: 65536, Addresses: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}},
 				{Name: "eth0", MTU: 1500, MAC: fmt.Sprintf("52:54:00:00:00:0%d", i), Addresses: []netip.Prefix{netip.PrefixFrom(h.Address, 24), netip.MustParsePrefix("fe80::1/64")}},
 			},
-			Routes: []survey.Route{
+			Routes: []hostfacts.Route{
 				{To: netip.MustParsePrefix("0.0.0.0/0"), Via: "10.90.0.1", Interface: "eth0"},
 				{To: netip.MustParsePrefix("10.90.0.0/24"), Interface: "eth0", Proto: "kernel"},
 			},
 			Nameservers: []string{"10.0.0.53"},
-			Listeners:   []survey.Listener{{Address: netip.MustParseAddrPort("0.0.0.0:22"), PID: 1, Program: "sshd", Unit: "ssh.service"}},
+			Listeners:   []hostfacts.Listener{{Address: netip.MustParseAddrPort("0.0.0.0:22"), PID: 1, Program: "sshd", Unit: "ssh.service"}},
 		}
 		for _, p := range ospackage.Of(w.c) {
 			f.Commands[p.Command] = true
 		}
 		for _, room := range requiredSpace {
-			f.Disks = append(f.Disks, survey.Disk{Path: room.path, Mount: room.path, Source: "/dev" + room.path, Size: 100 * gib, Free: room.warn, Inodes: 1e6, InodesFree: inodesWarn})
+			f.Disks = append(f.Disks, hostfacts.Disk{Path: room.path, Mount: room.path, Source: "/dev" + room.path, Size: 100 * gib, Free: room.warn, Inodes: 1e6, InodesFree: inodesWarn})
 		}
 		w.f[h.Name] = f
 	}
@@ -78,7 +78,7 @@ func well() *world {
 }
 
 // on changes the facts of one host.
-func (w *world) on(host string, change func(f *survey.Facts)) {
+func (w *world) on(host string, change func(f *hostfacts.Facts)) {
 	f := w.f[host]
 	change(&f)
 	w.f[host] = f
@@ -86,22 +86,22 @@ func (w *world) on(host string, change func(f *survey.Facts)) {
 
 // member makes a host part of the cluster.
 func (w *world) member(host string) {
-	w.on(host, func(f *survey.Facts) {
-		f.Drover = survey.DroverState{Member: true, Cluster: "one", Began: true, Etcd: true}
+	w.on(host, func(f *hostfacts.Facts) {
+		f.Drover = hostfacts.DroverState{Member: true, Cluster: "one", Began: true, Etcd: true}
 	})
 }
 
 // routes adds lines of `ip route` to a host.
 func (w *world) routes(host, text string) {
-	more, err := survey.ParseRoutes(text)
+	more, err := hostfacts.ParseRoutes(text)
 	if err != nil {
 		panic(err)
 	}
-	w.on(host, func(f *survey.Facts) { f.Routes = append(f.Routes, more...) })
+	w.on(host, func(f *hostfacts.Facts) { f.Routes = append(f.Routes, more...) })
 }
 
-func (w *world) disk(host, path string, change func(d *survey.Disk)) {
-	w.on(host, func(f *survey.Facts) {
+func (w *world) disk(host, path string, change func(d *hostfacts.Disk)) {
+	w.on(host, func(f *hostfacts.Facts) {
 		for i := range f.Disks {
 			if f.Disks[i].Path == path {
 				change(&f.Disks[i])
@@ -110,13 +110,13 @@ func (w *world) disk(host, path string, change func(d *survey.Disk)) {
 	})
 }
 
-func (w *world) listen(host, at string, l survey.Listener) {
+func (w *world) listen(host, at string, l hostfacts.Listener) {
 	l.Address = netip.MustParseAddrPort(at)
-	w.on(host, func(f *survey.Facts) { f.Listeners = append(f.Listeners, l) })
+	w.on(host, func(f *hostfacts.Facts) { f.Listeners = append(f.Listeners, l) })
 }
 
-func (w *world) unit(host string, u survey.Unit) {
-	w.on(host, func(f *survey.Facts) { f.Units = append(f.Units, u) })
+func (w *world) unit(host string, u hostfacts.Unit) {
+	w.on(host, func(f *hostfacts.Facts) { f.Units = append(f.Units, u) })
 }
 
 func (w *world) check() diag.Problems {
@@ -167,7 +167,7 @@ func lines(problems diag.Problems) []string {
 // Each row changes a world on which nothing stands in the way, and says what is
 // found then: at and on either side of each threshold.
 func TestChecks(t *testing.T) {
-	nginx := survey.Listener{PID: 812, Program: "nginx", Exe: "/usr/sbin/nginx", Unit: "nginx.service"}
+	nginx := hostfacts.Listener{PID: 812, Program: "nginx", Exe: "/usr/sbin/nginx", Unit: "nginx.service"}
 	found := map[string]bool{}
 	for name, test := range rows(nginx) {
 		t.Run(name, func(t *testing.T) {
@@ -209,9 +209,9 @@ func TestTheInventoryKnowsAllChecks(t *testing.T) {
 func TestWaivers(t *testing.T) {
 	w := well()
 	for _, h := range []string{"m1", "n1", "n2"} {
-		w.on(h, func(f *survey.Facts) { f.Swap = gib })
+		w.on(h, func(f *hostfacts.Facts) { f.Swap = gib })
 	}
-	w.on("n2", func(f *survey.Facts) { f.Nameservers = nil })
+	w.on("n2", func(f *hostfacts.Facts) { f.Nameservers = nil })
 	w.c.Preflight.Waivers = []inventory.Waiver{
 		{Check: "swap-on", Hosts: []string{"m1"}, Reason: "it is small"},
 		{Check: "dns-broken", Reason: "no pod needs it"},
@@ -237,26 +237,26 @@ func TestAClusterThatRuns(t *testing.T) {
 	for _, h := range w.c.Hosts() {
 		w.member(h.Name)
 		w.authority(h.Name, "kubernetes", 3650)
-		w.on(h.Name, func(f *survey.Facts) {
-			f.Leftovers = survey.Leftovers{Kubernetes: []string{"admin.conf", "pki"}, CNI: []string{calicoCNIConfig}, EtcdData: true}
-			f.Interfaces = append(f.Interfaces, survey.Interface{Name: "cali12", MTU: 1500, MAC: "ee:ee:ee:ee:ee:ee", Addresses: []netip.Prefix{netip.MustParsePrefix("10.100.1.1/32")}})
+		w.on(h.Name, func(f *hostfacts.Facts) {
+			f.Leftovers = hostfacts.Leftovers{Kubernetes: []string{"admin.conf", "pki"}, CNI: []string{calicoCNIConfig}, EtcdData: true}
+			f.Interfaces = append(f.Interfaces, hostfacts.Interface{Name: "cali12", MTU: 1500, MAC: "ee:ee:ee:ee:ee:ee", Addresses: []netip.Prefix{netip.MustParsePrefix("10.100.1.1/32")}})
 			f.Routes = append(f.Routes,
-				survey.Route{To: netip.MustParsePrefix("10.100.1.5/32"), Interface: "cali12"},
-				survey.Route{To: netip.MustParsePrefix("10.100.1.0/26"), Proto: "bird"},
-				survey.Route{To: netip.MustParsePrefix("10.100.2.0/26"), Via: "10.90.0.12", Interface: "eth0", Proto: "bird"})
+				hostfacts.Route{To: netip.MustParsePrefix("10.100.1.5/32"), Interface: "cali12"},
+				hostfacts.Route{To: netip.MustParsePrefix("10.100.1.0/26"), Proto: "bird"},
+				hostfacts.Route{To: netip.MustParsePrefix("10.100.2.0/26"), Via: "10.90.0.12", Interface: "eth0", Proto: "bird"})
 			for i := range f.Disks {
 				f.Disks[i].Free /= 2
 			}
 		})
 		for _, u := range Units() {
-			w.unit(h.Name, survey.Unit{Name: u, Active: "active", Enabled: "enabled", Fragment: "/etc/systemd/system/" + u, Ours: true})
+			w.unit(h.Name, hostfacts.Unit{Name: u, Active: "active", Enabled: "enabled", Fragment: "/etc/systemd/system/" + u, Ours: true})
 		}
 		for _, p := range ports(w.c, subject{h, w.f[h.Name]}) {
-			w.listen(h.Name, netip.AddrPortFrom(p.at, p.number).String(), survey.Listener{Program: "p", Unit: "kubelet.service"})
+			w.listen(h.Name, netip.AddrPortFrom(p.at, p.number).String(), hostfacts.Listener{Program: "p", Unit: "kubelet.service"})
 		}
-		w.listen(h.Name, "[::]:179", survey.Listener{Program: "bird", Exe: "/usr/sbin/bird", Pod: true})
-		w.listen(h.Name, "127.0.0.1:2379", survey.Listener{Program: "etcd", Exe: "/opt/drover/etcd/3.6.16/etcd"})
-		w.listen(h.Name, "127.0.0.1:16443", survey.Listener{Program: "haproxy", Exe: "/usr/sbin/haproxy", Unit: manifests.HAProxyUnit})
+		w.listen(h.Name, "[::]:179", hostfacts.Listener{Program: "bird", Exe: "/usr/sbin/bird", Pod: true})
+		w.listen(h.Name, "127.0.0.1:2379", hostfacts.Listener{Program: "etcd", Exe: "/opt/drover/etcd/3.6.16/etcd"})
+		w.listen(h.Name, "127.0.0.1:16443", hostfacts.Listener{Program: "haproxy", Exe: "/usr/sbin/haproxy", Unit: manifests.HAProxyUnit})
 	}
 	if got := w.check(); len(got) > 0 {
 		t.Errorf("%s", strings.Join(lines(got), "\n"))

@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact/fanout"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/listener"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
 )
 
 // This file checks for ports, units and files that other software already uses.
@@ -86,27 +86,27 @@ func clash(p port, taken netip.AddrPort) bool {
 }
 
 // own reports whether the listener is one of drover's components or a pod of its kubelet.
-func (s subject) own(l survey.Listener) bool {
+func (s subject) own(l hostfacts.Listener) bool {
 	return strings.HasPrefix(l.Exe, "/opt/drover/") || s.ours(l.Unit) || l.Pod && s.ours(manifests.KubeletUnit)
 }
 
 // restarting reports whether a socket without a known process probably belonged to one of drover's units that is in a restart loop.
-func (s subject) restarting(l survey.Listener, p port) bool {
-	return l.Program == "" && slices.ContainsFunc(s.facts.Units, func(u survey.Unit) bool { return u.Name == p.unit && isActiveDroverUnit(u) })
+func (s subject) restarting(l hostfacts.Listener, p port) bool {
+	return l.Program == "" && slices.ContainsFunc(s.facts.Units, func(u hostfacts.Unit) bool { return u.Name == p.unit && isActiveDroverUnit(u) })
 }
 
 // isTemporary reports whether drover started the listener temporarily, for a connectivity test or to share downloads.
-func isTemporary(l survey.Listener) bool {
+func isTemporary(l hostfacts.Listener) bool {
 	return strings.HasPrefix(l.Unit, listener.UnitPrefix) || strings.HasPrefix(l.Unit, fanout.UnitPrefix)
 }
 
 // ours reports whether drover installed or started the named systemd unit.
 func (s subject) ours(unit string) bool {
-	return unit != "" && slices.ContainsFunc(s.facts.Units, func(u survey.Unit) bool { return u.Name == unit && u.Ours })
+	return unit != "" && slices.ContainsFunc(s.facts.Units, func(u hostfacts.Unit) bool { return u.Name == unit && u.Ours })
 }
 
 // stoppable names the unit to stop in order to free a listener's port, for a message.
-func stoppable(l survey.Listener) string {
+func stoppable(l hostfacts.Listener) string {
 	if l.Unit == "" {
 		return "its unit"
 	}

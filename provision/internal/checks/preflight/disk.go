@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -45,7 +45,7 @@ const (
 
 // volume is a file system with the checked directories on it and the sum of their requirements.
 type volume struct {
-	survey.Disk
+	hostfacts.Disk
 	paths      []string
 	fail, warn int64
 }
@@ -57,7 +57,7 @@ func (s subject) volumes() []volume {
 		if need.master && s.Role != inventory.RoleMaster {
 			continue
 		}
-		i := slices.IndexFunc(s.facts.Disks, func(d survey.Disk) bool { return d.Path == need.path })
+		i := slices.IndexFunc(s.facts.Disks, func(d hostfacts.Disk) bool { return d.Path == need.path })
 		if i < 0 {
 			continue
 		}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 )
 
 // This file checks values that must be unique to a host.
@@ -135,7 +135,7 @@ func hostnameTwice(r checkInput) diag.Problems {
 }
 
 // ownInterface returns the interface that has the host's inventory address.
-func (s subject) ownInterface() (survey.Interface, bool) {
+func (s subject) ownInterface() (hostfacts.Interface, bool) {
 	for _, i := range s.facts.Interfaces {
 		for _, a := range i.Addresses {
 			if a.Addr() == s.Address {
@@ -143,5 +143,5 @@ func (s subject) ownInterface() (survey.Interface, bool) {
 			}
 		}
 	}
-	return survey.Interface{}, false
+	return hostfacts.Interface{}, false
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -25,7 +25,7 @@ func behindGateway(r checkInput) diag.Problems {
 	}
 	beyond := func(s subject, others []inventory.Host) (gateway string, names []string) {
 		for _, h := range others {
-			if via := survey.Gateway(s.facts.Routes, h.Address); via != "" && h.Name != s.Name && (waived(s.Host) || !waived(h)) {
+			if via := hostfacts.Gateway(s.facts.Routes, h.Address); via != "" && h.Name != s.Name && (waived(s.Host) || !waived(h)) {
 				gateway, names = cmp.Or(gateway, via), append(names, h.Name)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 )
 
 // Link is a TCP connection that a host needs to make to another host or a BIG-IP.
@@ -43,7 +43,7 @@ const fullMesh = 16
 // Links returns the connections to test: those from and to hosts that are about to join the cluster. present
 // reports whether a host is reachable. Connections between members (hosts that have joined) are not tested,
 // because a BGP speaker treats a second connection from its peer as a restart.
-func Links(c *inventory.Cluster, facts map[string]survey.Facts, present func(host string) bool) []Link {
+func Links(c *inventory.Cluster, facts map[string]hostfacts.Facts, present func(host string) bool) []Link {
 	l := links{c: c, facts: facts, joining: map[string]int{}}
 	for _, h := range c.Hosts() {
 		if !present(h.Name) {
@@ -64,7 +64,7 @@ func Links(c *inventory.Cluster, facts map[string]survey.Facts, present func(hos
 // links builds the result of Links.
 type links struct {
 	c       *inventory.Cluster
-	facts   map[string]survey.Facts
+	facts   map[string]hostfacts.Facts
 	hosts   []inventory.Host // the reachable hosts
 	joining map[string]int   // each joining host's index among the joining hosts
 	out     []Link
@@ -101,7 +101,7 @@ func (l *links) listenerAt(h inventory.Host, at netip.AddrPort) Listener {
 }
 
 // isActiveDroverUnit reports whether a unit belongs to drover and is running or starting.
-func isActiveDroverUnit(u survey.Unit) bool {
+func isActiveDroverUnit(u hostfacts.Unit) bool {
 	return u.Ours && u.Active != "inactive" && u.Active != "failed"
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 )
 
 // This file checks a host's addresses, routes and DNS.
@@ -119,7 +119,7 @@ func networkOverlap(c *inventory.Cluster, s subject) diag.Problems {
 }
 
 // routed describes a route for a message.
-func routed(t survey.Route) string {
+func routed(t hostfacts.Route) string {
 	switch {
 	case t.Via != "" && t.Interface != "":
 		return fmt.Sprintf("a route via %s on %s", t.Via, t.Interface)

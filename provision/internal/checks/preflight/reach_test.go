@@ -10,8 +10,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact/fanout"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/listener"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
 )
 
 func reachRows() map[string]row {
@@ -72,7 +72,7 @@ func reachRows() map[string]row {
 		"a member's port that is served": {
 			change: func(w *world) {
 				w.member("m1")
-				w.listen("m1", "[::]:6443", survey.Listener{Program: "kube-apiserver", Exe: "/opt/drover/x"})
+				w.listen("m1", "[::]:6443", hostfacts.Listener{Program: "kube-apiserver", Exe: "/opt/drover/x"})
 				w.outcomes["n1 m1 6443"] = Refused
 			},
 			want: []string{"FAIL port-unreachable m1: there is no connection to its port 6443 (the API server) from n1: connection refused"},
@@ -100,14 +100,14 @@ func reachRows() map[string]row {
 			change: func(w *world) {
 				w.c.Artifacts = inventory.Artifacts{FanOut: true, FanOutPort: 10270}
 				w.f["m1"].Commands["curl"], w.f["n1"].Commands["curl"], w.f["n2"].Commands["curl"] = true, true, true
-				w.listen("n1", "10.90.0.21:10270", survey.Listener{Program: "systemd-socket-", Unit: fanout.UnitPrefix + "12ab.service"})
+				w.listen("n1", "10.90.0.21:10270", hostfacts.Listener{Program: "systemd-socket-", Unit: fanout.UnitPrefix + "12ab.service"})
 			},
 		},
 		"the port for that is taken": {
 			change: func(w *world) {
 				w.c.Artifacts = inventory.Artifacts{FanOut: true, FanOutPort: 10270}
 				w.f["m1"].Commands["curl"], w.f["n1"].Commands["curl"] = true, true
-				w.listen("n1", "0.0.0.0:10270", survey.Listener{Program: "exporter", Unit: "exporter.service"})
+				w.listen("n1", "0.0.0.0:10270", hostfacts.Listener{Program: "exporter", Unit: "exporter.service"})
 			},
 			want: []string{
 				"FAIL package-missing n2: it lacks the package curl (there is no command curl): hosts fetch releases from each other with it",
@@ -116,7 +116,7 @@ func reachRows() map[string]row {
 		},
 		"another preflight listens": {
 			change: func(w *world) {
-				w.listen("m1", api, survey.Listener{Program: "systemd-socket-", Unit: listener.UnitPrefix + "12ab.service"})
+				w.listen("m1", api, hostfacts.Listener{Program: "systemd-socket-", Unit: listener.UnitPrefix + "12ab.service"})
 			},
 		},
 	}
@@ -160,9 +160,9 @@ func TestLinks(t *testing.T) {
 	// One node joins: what is a cluster already has been proven. Of m2 nothing was
 	// asked, and n1 does not answer.
 	w.member("m1")
-	w.listen("m1", "0.0.0.0:6443", survey.Listener{Program: "kube-apiserver"})
-	w.listen("m1", "127.0.0.1:179", survey.Listener{Program: "another"})
-	w.listen("n2", "10.90.0.22:10260", survey.Listener{Program: "preflight", Unit: listener.UnitPrefix + "1.service"})
+	w.listen("m1", "0.0.0.0:6443", hostfacts.Listener{Program: "kube-apiserver"})
+	w.listen("m1", "127.0.0.1:179", hostfacts.Listener{Program: "another"})
+	w.listen("n2", "10.90.0.22:10260", hostfacts.Listener{Program: "preflight", Unit: listener.UnitPrefix + "1.service"})
 	delete(w.f, "m2")
 	w.c.API.Endpoint = ""
 	want = []string{
@@ -175,7 +175,7 @@ func TestLinks(t *testing.T) {
 	// A run was killed on n2 after its kubelet had begun, which brings the others up.
 	for active, want := range map[string]string{"active": "m1 n2 10260 unknown", "activating": "m1 n2 10260 unknown", "inactive": "m1 n2 10260 not listening"} {
 		f := w.f["n2"]
-		f.Units = []survey.Unit{{Name: "kubelet.service", Active: active, Ours: true}, {Name: "etcd.service", Active: "active"}}
+		f.Units = []hostfacts.Unit{{Name: "kubelet.service", Active: active, Ours: true}, {Name: "etcd.service", Active: "active"}}
 		w.f["n2"] = f
 		if got := told(Links(w.c, w.f, all)); !slices.Contains(got, want) {
 			t.Errorf("a kubelet that is %s: %s, not %s", active, got, want)
@@ -215,7 +215,7 @@ func TestLinksOfAFanOut(t *testing.T) {
 	for n := range 100 {
 		name := fmt.Sprintf("x%d", n)
 		w.c.KubeNodes = append(w.c.KubeNodes, inventory.Host{Role: inventory.RoleNode, Name: name, Address: netip.AddrFrom4([4]byte{10, 91, 0, byte(n)})})
-		w.f[name] = survey.Facts{Host: name}
+		w.f[name] = hostfacts.Facts{Host: name}
 	}
 	for name, n := range of() {
 		if n != 2 {
@@ -232,7 +232,7 @@ func TestLinksOfManyHosts(t *testing.T) {
 		for n := range nodes {
 			name := fmt.Sprintf("n%d", n)
 			w.c.KubeNodes = append(w.c.KubeNodes, inventory.Host{Role: inventory.RoleNode, Name: name, Address: netip.AddrFrom4([4]byte{10, 91, byte(n / 200), byte(1 + n%200)})})
-			w.f[name] = survey.Facts{Host: name}
+			w.f[name] = hostfacts.Facts{Host: name}
 		}
 		w.c.Calico.Topology = inventory.TopologyMesh
 		links := Links(w.c, w.f, all)

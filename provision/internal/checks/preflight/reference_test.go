@@ -11,7 +11,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/inventory/guidetest"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 )
 
 var update = flag.Bool("update", false, "write the reference of the checks")
@@ -31,7 +31,7 @@ func TestReference(t *testing.T) {
 		}
 		return len(p.Summary)
 	}
-	all := rows(survey.Listener{PID: 812, Program: "nginx", Exe: "/usr/sbin/nginx", Unit: "nginx.service"})
+	all := rows(hostfacts.Listener{PID: 812, Program: "nginx", Exe: "/usr/sbin/nginx", Unit: "nginx.service"})
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		w := well()
 		all[name].change(w)

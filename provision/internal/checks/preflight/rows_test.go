@@ -8,7 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/puppet/catalog"
 )
@@ -18,7 +18,7 @@ type row struct {
 	want   []string
 }
 
-func rows(nginx survey.Listener) map[string]row {
+func rows(nginx hostfacts.Listener) map[string]row {
 	all := map[string]row{
 		"nothing": {change: func(*world) {}},
 
@@ -54,14 +54,14 @@ func rows(nginx survey.Listener) map[string]row {
 
 		"another OS": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.OS = survey.OS{ID: "ubuntu", Version: "12", Name: "Ubuntu 12"} })
+				w.on("n1", func(f *hostfacts.Facts) { f.OS = hostfacts.OS{ID: "ubuntu", Version: "12", Name: "Ubuntu 12"} })
 			},
 			want: []string{"WARN os-unproven n1: it runs Ubuntu 12, on which drover is untested: its kernel, systemd and packages differ from those of Debian 12 and 13"},
 		},
 		"another release, and none": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.OS = survey.OS{ID: "debian", Version: "14", Name: "Debian 14"} })
-				w.on("n2", func(f *survey.Facts) { f.OS = survey.OS{} })
+				w.on("n1", func(f *hostfacts.Facts) { f.OS = hostfacts.OS{ID: "debian", Version: "14", Name: "Debian 14"} })
+				w.on("n2", func(f *hostfacts.Facts) { f.OS = hostfacts.OS{} })
 			},
 			want: []string{
 				"WARN os-unproven n1: it runs Debian 14, on which drover is untested: its kernel, systemd and packages differ from those of Debian 12 and 13",
@@ -69,27 +69,27 @@ func rows(nginx survey.Listener) map[string]row {
 			},
 		},
 		"without systemd": {
-			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.Commands["systemctl"] = false }) },
+			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.Commands["systemctl"] = false }) },
 			want:   []string{"FAIL systemd-missing n1: it has no systemd, which runs all that drover installs"},
 		},
 		"a systemd that does not answer": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.SystemdError = "Failed to connect to bus: Connection refused" })
+				w.on("n1", func(f *hostfacts.Facts) { f.SystemdError = "Failed to connect to bus: Connection refused" })
 			},
 			want: []string{"FAIL systemd-missing n1: its systemd does not answer, so it is not known whether a kubelet or containers of others run there: Failed to connect to bus: Connection refused"},
 		},
 		"SELinux": {
-			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.SELinux = true }) },
+			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.SELinux = true }) },
 			want:   []string{"FAIL selinux-enforcing n1: SELinux is enforcing, and its policies do not know what drover installs"},
 		},
 		"another processor": {
-			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.Arch = "aarch64" }) },
+			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.Arch = "aarch64" }) },
 			want:   []string{"FAIL arch n1: its processor is aarch64, and drover installs programs for x86_64"},
 		},
 		"a poor kernel": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) {
-					f.Features = map[string]survey.Answer{survey.Overlay: survey.No, survey.IPForward: survey.No}
+				w.on("n1", func(f *hostfacts.Facts) {
+					f.Features = map[string]hostfacts.Answer{hostfacts.Overlay: hostfacts.No, hostfacts.IPForward: hostfacts.No}
 				})
 			},
 			want: []string{
@@ -98,25 +98,25 @@ func rows(nginx survey.Listener) map[string]row {
 			},
 		},
 		"cgroup v1": {
-			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.Cgroup = 1 }) },
+			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.Cgroup = 1 }) },
 			want:   []string{"FAIL cgroup-v1 n1: it has control groups of version 1, with which the kubelet refuses to start"},
 		},
 		"cgroup v1 and a kubelet that bears it": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Cgroup = 1 })
+				w.on("n1", func(f *hostfacts.Facts) { f.Cgroup = 1 })
 				w.c.KubeNodes[0].Kubelet.Config = inventory.Settings{"failCgroupV1": false}
 			},
 		},
 
 		"a clock at the threshold": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Clock = survey.Clock{Offset: seconds(1.2), Error: seconds(0.2)} })
+				w.on("n1", func(f *hostfacts.Facts) { f.Clock = hostfacts.Clock{Offset: seconds(1.2), Error: seconds(0.2)} })
 			},
 		},
 		"clocks above it, both ways": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Clock = survey.Clock{Offset: seconds(1.201), Error: seconds(0.2)} })
-				w.on("n2", func(f *survey.Facts) { f.Clock = survey.Clock{Offset: seconds(-10), Error: 0} })
+				w.on("n1", func(f *hostfacts.Facts) { f.Clock = hostfacts.Clock{Offset: seconds(1.201), Error: seconds(0.2)} })
+				w.on("n2", func(f *hostfacts.Facts) { f.Clock = hostfacts.Clock{Offset: seconds(-10), Error: 0} })
 			},
 			want: []string{
 				"WARN clock-offset n1: its clock is 1.201s ahead of the one here (± 200ms): certificates made here would not be valid there, and etcd's leases would end at the wrong time",
@@ -125,7 +125,7 @@ func rows(nginx survey.Listener) map[string]row {
 		},
 		"a clock that fails": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Clock = survey.Clock{Offset: seconds(-10.003), Error: seconds(0.002)} })
+				w.on("n1", func(f *hostfacts.Facts) { f.Clock = hostfacts.Clock{Offset: seconds(-10.003), Error: seconds(0.002)} })
 			},
 			want: []string{"FAIL clock-offset n1: its clock is 10.003s behind the one here (± 2ms): certificates made here would not be valid there, and etcd's leases would end at the wrong time"},
 		},
@@ -169,19 +169,19 @@ func rows(nginx survey.Listener) map[string]row {
 		},
 
 		"swap": {
-			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.Swap = 1 << 10 }) },
+			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.Swap = 1 << 10 }) },
 			want:   []string{"FAIL swap-on n1: 1 KiB of swap are on, with which the kubelet refuses to start"},
 		},
 		"swap and a kubelet that bears it": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Swap = gib })
+				w.on("n1", func(f *hostfacts.Facts) { f.Swap = gib })
 				w.c.KubeNodes[0].Kubelet.Config = inventory.Settings{"failSwapOn": false}
 			},
 		},
 
 		"packages": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Commands = map[string]bool{"ip": true, "sysctl": true} })
+				w.on("n1", func(f *hostfacts.Facts) { f.Commands = map[string]bool{"ip": true, "sysctl": true} })
 			},
 			want: []string{
 				"FAIL package-missing n1: it lacks the package nftables (there is no command nft): kube-proxy writes its rules with it",
@@ -191,40 +191,40 @@ func rows(nginx survey.Listener) map[string]row {
 		},
 		"packages that nothing needs here": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { delete(f.Commands, "haproxy"); f.Commands["nft"] = false })
+				w.on("n1", func(f *hostfacts.Facts) { delete(f.Commands, "haproxy"); f.Commands["nft"] = false })
 				w.c.API.Endpoint = "k8s.example.net:6443"
 				w.c.KubeProxy.Config = inventory.Settings{"mode": "ipvs"}
 			},
 		},
 		"packages that will be installed": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Commands = nil })
+				w.on("n1", func(f *hostfacts.Facts) { f.Commands = nil })
 				w.c.Packages.Install = true
 			},
 		},
 		"a sudo that logs": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Login, f.SudoLogs = "deploy", []string{"log_input", "log_output"} })
+				w.on("n1", func(f *hostfacts.Facts) { f.Login, f.SudoLogs = "deploy", []string{"log_input", "log_output"} })
 			},
 			want: []string{"FAIL sudo-logs n1: sudo logs there what deploy sends (log_input, log_output), which holds keys and passwords"},
 		},
 		"a sudo that does not say what it logs": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) {
+				w.on("n1", func(f *hostfacts.Facts) {
 					f.Login, f.SudoError = "deploy", "sudo: sorry, you must have a tty to run sudo"
 				})
 			},
 			want: []string{"FAIL sudo-logs n1: cannot determine whether sudo logs what deploy sends, which includes keys and passwords: sudo: sorry, you must have a tty to run sudo"},
 		},
 		"a read-only /etc": {
-			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.ReadOnly = []string{"/etc", "/opt"} }) },
+			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.ReadOnly = []string{"/etc", "/opt"} }) },
 			want:   []string{"FAIL read-only n1: /etc, /opt cannot be written to, not even by root"},
 		},
 
 		"machine-ids": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.MachineID = "id0" })
-				w.on("n2", func(f *survey.Facts) { f.MachineID = "id0" })
+				w.on("n1", func(f *hostfacts.Facts) { f.MachineID = "id0" })
+				w.on("n2", func(f *hostfacts.Facts) { f.MachineID = "id0" })
 			},
 			want: []string{
 				"FAIL machine-id-twice n1: its machine-id id0 is also that of m1: they are copies of one machine, or one machine with two addresses",
@@ -232,35 +232,35 @@ func rows(nginx survey.Listener) map[string]row {
 			},
 		},
 		"product UUIDs": {
-			change: func(w *world) { w.on("n2", func(f *survey.Facts) { f.ProductUUID = "uuid0" }) },
+			change: func(w *world) { w.on("n2", func(f *hostfacts.Facts) { f.ProductUUID = "uuid0" }) },
 			want:   []string{"FAIL product-uuid-twice n2: its product UUID uuid0 is also that of m1: they are copies of one virtual machine"},
 		},
 		"product UUIDs of one machine's containers, and none": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.ProductUUID, f.BootID = "uuid0", "boot0" })
-				w.on("n2", func(f *survey.Facts) { f.ProductUUID, f.MachineID = "", "" })
+				w.on("n1", func(f *hostfacts.Facts) { f.ProductUUID, f.BootID = "uuid0", "boot0" })
+				w.on("n2", func(f *hostfacts.Facts) { f.ProductUUID, f.MachineID = "", "" })
 			},
 		},
 		"MAC addresses": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Interfaces[1].MAC = "52:54:00:00:00:00" })
-				w.on("n2", func(f *survey.Facts) { // elsewhere they clash with nothing
-					f.Interfaces = append(f.Interfaces, survey.Interface{Name: "docker0", MAC: "52:54:00:00:00:00", MTU: 1500})
+				w.on("n1", func(f *hostfacts.Facts) { f.Interfaces[1].MAC = "52:54:00:00:00:00" })
+				w.on("n2", func(f *hostfacts.Facts) { // elsewhere they clash with nothing
+					f.Interfaces = append(f.Interfaces, hostfacts.Interface{Name: "docker0", MAC: "52:54:00:00:00:00", MTU: 1500})
 				})
 			},
 			want: []string{"FAIL mac-twice n1: its interface eth0 has the MAC address 52:54:00:00:00:00, which is also that of m1: a switch may deliver packets to the wrong host"},
 		},
 		"host names": {
-			change: func(w *world) { w.on("n2", func(f *survey.Facts) { f.Hostname = "n1" }) },
+			change: func(w *world) { w.on("n2", func(f *hostfacts.Facts) { f.Hostname = "n1" }) },
 			want:   []string{"WARN hostname-twice n2: its host name n1 is also that of n1: logs and Puppet would take one for the other"},
 		},
 
 		"another address": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) {
+				w.on("n1", func(f *hostfacts.Facts) {
 					f.Interfaces[1].Addresses = []netip.Prefix{netip.MustParsePrefix("10.90.0.99/24"), netip.MustParsePrefix("fe80::1/64")}
 				})
-				w.on("n2", func(f *survey.Facts) { f.Interfaces = f.Interfaces[:1] })
+				w.on("n2", func(f *hostfacts.Facts) { f.Interfaces = f.Interfaces[:1] })
 			},
 			want: []string{
 				"FAIL address-absent n1: none of its interfaces has the address 10.90.0.21, which its components are to listen on (it has 10.90.0.99 on eth0)",
@@ -268,7 +268,7 @@ func rows(nginx survey.Listener) map[string]row {
 			},
 		},
 		"a network that could not be looked at": {
-			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.Interfaces, f.NetworkSeen = nil, false }) },
+			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.Interfaces, f.NetworkSeen = nil, false }) },
 		},
 		"a node behind a gateway": {
 			change: func(w *world) { w.far("n2") },
@@ -279,17 +279,17 @@ func rows(nginx survey.Listener) map[string]row {
 			want:   []string{"WARN behind-gateway n2: it reaches m1 through the gateway 10.90.0.1: its pods are cut off unless that routes the pods' network"},
 		},
 		"MTUs": {
-			change: func(w *world) { w.on("n1", func(f *survey.Facts) { f.Interfaces[1].MTU = 9000 }) },
+			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.Interfaces[1].MTU = 9000 }) },
 			want:   []string{"WARN mtu-differs n1: its interface eth0 has an MTU of 9000, where most hosts have 1500: large packets between them may be dropped silently"},
 		},
 
 		"networks": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) {
-					f.Interfaces = append(f.Interfaces, survey.Interface{Name: "docker0", MTU: 1500, Addresses: []netip.Prefix{netip.MustParsePrefix("10.100.255.1/24")}})
+				w.on("n1", func(f *hostfacts.Facts) {
+					f.Interfaces = append(f.Interfaces, hostfacts.Interface{Name: "docker0", MTU: 1500, Addresses: []netip.Prefix{netip.MustParsePrefix("10.100.255.1/24")}})
 					f.Routes = append(f.Routes,
-						survey.Route{To: netip.MustParsePrefix("10.101.0.0/16"), Via: "10.90.0.1", Interface: "eth0"},
-						survey.Route{To: netip.MustParsePrefix("10.100.7.0/24")})
+						hostfacts.Route{To: netip.MustParsePrefix("10.101.0.0/16"), Via: "10.90.0.1", Interface: "eth0"},
+						hostfacts.Route{To: netip.MustParsePrefix("10.100.7.0/24")})
 				})
 			},
 			want: []string{
@@ -314,12 +314,12 @@ func rows(nginx survey.Listener) map[string]row {
 		},
 		"wider networks": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) {
-					f.Routes = append(f.Routes, survey.Route{To: netip.MustParsePrefix("10.0.0.0/8"), Via: "10.90.0.1", Interface: "eth0"})
+				w.on("n1", func(f *hostfacts.Facts) {
+					f.Routes = append(f.Routes, hostfacts.Route{To: netip.MustParsePrefix("10.0.0.0/8"), Via: "10.90.0.1", Interface: "eth0"})
 				})
-				w.on("n2", func(f *survey.Facts) {
-					f.Routes = append(f.Routes, survey.Route{To: netip.MustParsePrefix("10.100.0.0/15"), Interface: "eth1"},
-						survey.Route{To: netip.MustParsePrefix("10.102.0.0/16"), Interface: "eth1"})
+				w.on("n2", func(f *hostfacts.Facts) {
+					f.Routes = append(f.Routes, hostfacts.Route{To: netip.MustParsePrefix("10.100.0.0/15"), Interface: "eth1"},
+						hostfacts.Route{To: netip.MustParsePrefix("10.102.0.0/16"), Interface: "eth1"})
 				})
 			},
 			want: []string{
@@ -330,8 +330,8 @@ func rows(nginx survey.Listener) map[string]row {
 
 		"name servers": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Nameservers = []string{"127.0.0.53", "::1"} })
-				w.on("n2", func(f *survey.Facts) { f.Nameservers = nil })
+				w.on("n1", func(f *hostfacts.Facts) { f.Nameservers = []string{"127.0.0.53", "::1"} })
+				w.on("n2", func(f *hostfacts.Facts) { f.Nameservers = nil })
 			},
 			want: []string{
 				"FAIL dns-broken n1: /etc/resolv.conf names 127.0.0.53: in CoreDNS's pod that is CoreDNS itself, which refuses to start when it would ask itself",
@@ -340,13 +340,13 @@ func rows(nginx survey.Listener) map[string]row {
 		},
 		"name servers that the kubelet is told": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) { f.Nameservers = []string{"127.0.0.53"} })
+				w.on("n1", func(f *hostfacts.Facts) { f.Nameservers = []string{"127.0.0.53"} })
 				w.c.KubeNodes[0].Kubelet.Config = inventory.Settings{"resolvConf": "/run/systemd/resolve/resolv.conf"}
 			},
 		},
 		"names": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) {
+				w.on("n1", func(f *hostfacts.Facts) {
 					f.Resolves = map[string]bool{"mirror.example.net": false, "k8s.example.net": true}
 				})
 			},
@@ -354,15 +354,15 @@ func rows(nginx survey.Listener) map[string]row {
 		},
 
 		"a kubelet that does not come up, just between two starts": {change: func(w *world) {
-			w.unit("n1", survey.Unit{Name: "kubelet.service", Active: "activating", Ours: true})
-			w.listen("n1", "127.0.0.1:10248", survey.Listener{})
+			w.unit("n1", hostfacts.Unit{Name: "kubelet.service", Active: "activating", Ours: true})
+			w.listen("n1", "127.0.0.1:10248", hostfacts.Listener{})
 		}},
 		"files that the settings name": {
 			change: func(w *world) {
 				w.c.KubeNodes[0].Kubelet.Config = inventory.Settings{"resolvConf": "/etc/r.conf", "volumePluginDir": "/none", "authentication": map[string]any{"x509": map[string]any{"clientCAFile": "/etc/ca.pem"}}}
 				w.c.APIServer.ExtraArgs = inventory.Args{"oidc-ca-file": {"/etc/oidc.pem"}, "audit-log-path": {"/none"}, "v": {"2"}}
 				for _, h := range []string{"m1", "n1", "n2"} {
-					w.on(h, func(f *survey.Facts) { f.MissingFiles = []string{"/etc/ca.pem", "/etc/oidc.pem", "/none"} })
+					w.on(h, func(f *hostfacts.Facts) { f.MissingFiles = []string{"/etc/ca.pem", "/etc/oidc.pem", "/none"} })
 				}
 			},
 			want: []string{
@@ -374,8 +374,8 @@ func rows(nginx survey.Listener) map[string]row {
 		"ports": {
 			change: func(w *world) {
 				w.listen("m1", "0.0.0.0:6443", nginx)
-				w.listen("m1", "[::]:2379", survey.Listener{PID: 7, Program: "x"})
-				w.listen("n1", "[::ffff:10.90.0.21]:10250", survey.Listener{})
+				w.listen("m1", "[::]:2379", hostfacts.Listener{PID: 7, Program: "x"})
+				w.listen("n1", "[::ffff:10.90.0.21]:10250", hostfacts.Listener{})
 				w.listen("n1", "127.0.0.1:16443", nginx)
 			},
 			want: []string{
@@ -395,26 +395,26 @@ func rows(nginx survey.Listener) map[string]row {
 			},
 		},
 		"a port that a pod of another kubelet has": {
-			change: func(w *world) { w.listen("n1", "0.0.0.0:179", survey.Listener{PID: 9, Program: "bird", Pod: true}) },
+			change: func(w *world) { w.listen("n1", "0.0.0.0:179", hostfacts.Listener{PID: 9, Program: "bird", Pod: true}) },
 			want:   []string{"FAIL port-taken n1: port 179, for Calico's BIRD (BGP), is taken: bird (pid 9) listens on 0.0.0.0:179"},
 		},
 
 		"a host of another cluster": {
 			change: func(w *world) {
 				w.member("n1")
-				w.on("n1", func(f *survey.Facts) { f.Drover.Cluster = "two" })
+				w.on("n1", func(f *hostfacts.Facts) { f.Drover.Cluster = "two" })
 			},
 			want: []string{`FAIL foreign-cluster n1: it belongs to the cluster "two", not to "one"`},
 		},
 		"others' units": {
 			change: func(w *world) {
-				w.unit("n1", survey.Unit{Name: "kubelet.service", Active: "activating", Fragment: "/lib/systemd/system/kubelet.service"})
-				w.unit("n1", survey.Unit{Name: "docker.service", Active: "inactive", Enabled: "enabled", Fragment: "/lib/systemd/system/docker.service"})
-				w.unit("n1", survey.Unit{Name: "containerd.service", Active: "inactive", Enabled: "disabled"})
-				w.unit("n1", survey.Unit{Name: "etcd.service", Active: "active", Fragment: "/lib/systemd/system/etcd.service"}) // no master
-				w.unit("m1", survey.Unit{Name: "etcd.service", Active: "active", Fragment: "/lib/systemd/system/etcd.service"})
-				w.unit("m1", survey.Unit{Name: manifests.APIServerUnit, Active: "active", Fragment: "/x"})
-				w.unit("m1", survey.Unit{Name: "kubelet.service", Active: "active", Ours: true})
+				w.unit("n1", hostfacts.Unit{Name: "kubelet.service", Active: "activating", Fragment: "/lib/systemd/system/kubelet.service"})
+				w.unit("n1", hostfacts.Unit{Name: "docker.service", Active: "inactive", Enabled: "enabled", Fragment: "/lib/systemd/system/docker.service"})
+				w.unit("n1", hostfacts.Unit{Name: "containerd.service", Active: "inactive", Enabled: "disabled"})
+				w.unit("n1", hostfacts.Unit{Name: "etcd.service", Active: "active", Fragment: "/lib/systemd/system/etcd.service"}) // no master
+				w.unit("m1", hostfacts.Unit{Name: "etcd.service", Active: "active", Fragment: "/lib/systemd/system/etcd.service"})
+				w.unit("m1", hostfacts.Unit{Name: manifests.APIServerUnit, Active: "active", Fragment: "/x"})
+				w.unit("m1", hostfacts.Unit{Name: "kubelet.service", Active: "active", Ours: true})
 			},
 			want: []string{
 				"FAIL foreign-kubelet n1: a kubelet that drover did not make is there: kubelet.service is activating (/lib/systemd/system/kubelet.service)",
@@ -426,17 +426,17 @@ func rows(nginx survey.Listener) map[string]row {
 		"others' drop-ins and firewalls": {
 			change: func(w *world) {
 				w.member("n2")
-				w.unit("n2", survey.Unit{Name: "kubelet.service", Active: "active", Ours: true})
+				w.unit("n2", hostfacts.Unit{Name: "kubelet.service", Active: "active", Ours: true})
 				for _, h := range []string{"m1", "n1", "n2"} { // Calico accepts all that a master forwards
-					w.on(h, func(f *survey.Facts) { f.Foreign.Add("drops nft ip filter FORWARD") })
+					w.on(h, func(f *hostfacts.Facts) { f.Foreign.Add("drops nft ip filter FORWARD") })
 				}
 				for _, h := range []string{"n1", "n2"} {
-					w.on(h, func(f *survey.Facts) {
+					w.on(h, func(f *hostfacts.Facts) {
 						f.Foreign.Add("drop-in kubelet.service /usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf")
 						f.Foreign.Add("drop-in etcd.service /etc/systemd/system/etcd.service.d/a.conf") // a node gets no etcd
 					})
 				}
-				w.on("m1", func(f *survey.Facts) { f.FlushedBy = "/etc/nftables.conf" })
+				w.on("m1", func(f *hostfacts.Facts) { f.FlushedBy = "/etc/nftables.conf" })
 			},
 			want: []string{
 				"FAIL unit-overridden n1: the drop-in /usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf replaces ExecStart of kubelet.service",
@@ -449,10 +449,10 @@ func rows(nginx survey.Listener) map[string]row {
 		"others' leftovers": {
 			change: func(w *world) {
 				for _, h := range []string{"m1", "n1"} { // etcd's data is a master's business
-					w.on(h, func(f *survey.Facts) { f.Leftovers.EtcdData = true })
+					w.on(h, func(f *hostfacts.Facts) { f.Leftovers.EtcdData = true })
 				}
-				w.on("n1", func(f *survey.Facts) { f.Leftovers.Kubernetes = []string{"kubelet.conf", "manifests", "pki"} })
-				w.on("n2", func(f *survey.Facts) {
+				w.on("n1", func(f *hostfacts.Facts) { f.Leftovers.Kubernetes = []string{"kubelet.conf", "manifests", "pki"} })
+				w.on("n2", func(f *hostfacts.Facts) {
 					f.Leftovers.Kubernetes = []string{"pki"}
 					f.Leftovers.CNI = []string{"10-bridge.conf", "10-calico.conflist", "87-podman.conflist"}
 				})
@@ -467,9 +467,9 @@ func rows(nginx survey.Listener) map[string]row {
 		},
 		"what an interrupted run of drover's left": {
 			change: func(w *world) {
-				w.on("m1", func(f *survey.Facts) {
-					f.Leftovers = survey.Leftovers{Kubernetes: []string{"scheduler.conf"}, CNI: []string{calicoCNIConfig}, EtcdData: true}
-					f.Drover = survey.DroverState{Began: true, Etcd: true}
+				w.on("m1", func(f *hostfacts.Facts) {
+					f.Leftovers = hostfacts.Leftovers{Kubernetes: []string{"scheduler.conf"}, CNI: []string{calicoCNIConfig}, EtcdData: true}
+					f.Drover = hostfacts.DroverState{Began: true, Etcd: true}
 				})
 			},
 		},
@@ -483,9 +483,9 @@ func diskRows() map[string]row {
 	return map[string]row{
 		"room at the threshold, and below": {
 			change: func(w *world) {
-				w.disk("n1", "/opt", func(d *survey.Disk) { d.Free = 1536 * mib })
-				w.disk("n2", "/opt", func(d *survey.Disk) { d.Free = 1536*mib - 1 })
-				w.disk("n2", "/var/lib/etcd", func(d *survey.Disk) { d.Free = 0 }) // no master
+				w.disk("n1", "/opt", func(d *hostfacts.Disk) { d.Free = 1536 * mib })
+				w.disk("n2", "/opt", func(d *hostfacts.Disk) { d.Free = 1536*mib - 1 })
+				w.disk("n2", "/var/lib/etcd", func(d *hostfacts.Disk) { d.Free = 0 }) // no master
 			},
 			want: []string{
 				"FAIL disk-free n2: 1.5 GiB is free on the file system at /opt; what goes into /opt needs 1.5 GiB",
@@ -493,12 +493,12 @@ func diskRows() map[string]row {
 			},
 		},
 		"room below what is comfortable": {
-			change: func(w *world) { w.disk("m1", "/var/lib/etcd", func(d *survey.Disk) { d.Free = 10*gib - 1 }) },
+			change: func(w *world) { w.disk("m1", "/var/lib/etcd", func(d *hostfacts.Disk) { d.Free = 10*gib - 1 }) },
 			want:   []string{"WARN disk-free m1: 10.0 GiB is free on the file system at /var/lib/etcd; what goes into /var/lib/etcd needs 10.0 GiB"},
 		},
 		"one disk for all": {
 			change: func(w *world) {
-				w.on("n1", func(f *survey.Facts) {
+				w.on("n1", func(f *hostfacts.Facts) {
 					for i := range f.Disks {
 						f.Disks[i].Mount, f.Disks[i].Source, f.Disks[i].Free = "/", "/dev/sda1", 5*gib
 					}
@@ -510,10 +510,10 @@ func diskRows() map[string]row {
 		"a member's disks": {
 			change: func(w *world) {
 				w.member("n1")
-				w.disk("n1", "/var", func(d *survey.Disk) { d.Free = 300 * mib })
-				w.disk("n1", "/opt", func(d *survey.Disk) { d.Free = 1536*mib - 1 })
-				w.disk("n1", "/var/lib/kubelet", func(d *survey.Disk) { d.Free = 64 * mib })
-				w.disk("n1", "/var/lib/containerd", func(d *survey.Disk) { d.Free = 64*mib - 1 })
+				w.disk("n1", "/var", func(d *hostfacts.Disk) { d.Free = 300 * mib })
+				w.disk("n1", "/opt", func(d *hostfacts.Disk) { d.Free = 1536*mib - 1 })
+				w.disk("n1", "/var/lib/kubelet", func(d *hostfacts.Disk) { d.Free = 64 * mib })
+				w.disk("n1", "/var/lib/containerd", func(d *hostfacts.Disk) { d.Free = 64*mib - 1 })
 			},
 			want: []string{
 				"FAIL disk-free n1: 64.0 MiB is free on the file system at /var/lib/containerd; what goes into /var/lib/containerd needs 3.0 GiB",
@@ -523,13 +523,13 @@ func diskRows() map[string]row {
 		},
 		"inodes": {
 			change: func(w *world) {
-				w.disk("n1", "/var/lib/containerd", func(d *survey.Disk) { d.InodesFree = inodesWarn - 1 })
-				w.disk("n1", "/opt", func(d *survey.Disk) { d.InodesFree = inodesFail })
-				w.disk("n2", "/opt", func(d *survey.Disk) { d.InodesFree = inodesFail - 1 })
-				w.disk("n2", "/var", func(d *survey.Disk) { d.Inodes, d.InodesFree = 0, 0 })
+				w.disk("n1", "/var/lib/containerd", func(d *hostfacts.Disk) { d.InodesFree = inodesWarn - 1 })
+				w.disk("n1", "/opt", func(d *hostfacts.Disk) { d.InodesFree = inodesFail })
+				w.disk("n2", "/opt", func(d *hostfacts.Disk) { d.InodesFree = inodesFail - 1 })
+				w.disk("n2", "/var", func(d *hostfacts.Disk) { d.Inodes, d.InodesFree = 0, 0 })
 				w.member("m1")
-				w.disk("m1", "/var/lib/containerd", func(d *survey.Disk) { d.InodesFree = inodesFail })
-				w.disk("m1", "/opt", func(d *survey.Disk) { d.InodesFree = inodesFail - 1 })
+				w.disk("m1", "/var/lib/containerd", func(d *hostfacts.Disk) { d.InodesFree = inodesFail })
+				w.disk("m1", "/opt", func(d *hostfacts.Disk) { d.InodesFree = inodesFail - 1 })
 			},
 			want: []string{
 				"FAIL inodes-free n2: 19999 inodes are free on the file system at /opt; what goes into /opt needs 20000",

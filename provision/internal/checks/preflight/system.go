@@ -8,20 +8,20 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/ospackage"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/listing"
 )
 
 // This file checks a host's operating system.
 
 // testedSystems lists the operating systems that drover is tested on.
-var testedSystems = []survey.OS{{ID: "debian", Version: "12"}, {ID: "debian", Version: "13"}}
+var testedSystems = []hostfacts.OS{{ID: "debian", Version: "12"}, {ID: "debian", Version: "13"}}
 
 // osUnproven warns about an untested operating system. Only missing capabilities, which the other checks find, are errors.
 func osUnproven(_ *inventory.Cluster, s subject) diag.Problems {
 	os := s.facts.OS
-	if slices.ContainsFunc(testedSystems, func(p survey.OS) bool { return p.ID == os.ID && p.Version == os.Version }) {
+	if slices.ContainsFunc(testedSystems, func(p hostfacts.OS) bool { return p.ID == os.ID && p.Version == os.Version }) {
 		return nil
 	}
 	name := os.Name
@@ -81,9 +81,9 @@ func arch(_ *inventory.Cluster, s subject) diag.Problems {
 
 // features lists the required kernel features and what uses them.
 var features = []struct{ name, user string }{
-	{survey.Overlay, "containerd keeps images in it"},
-	{survey.Conntrack, "kube-proxy and Calico translate addresses with it"},
-	{survey.NFTables, "kube-proxy and Calico write rules into it"},
+	{hostfacts.Overlay, "containerd keeps images in it"},
+	{hostfacts.Conntrack, "kube-proxy and Calico translate addresses with it"},
+	{hostfacts.NFTables, "kube-proxy and Calico write rules into it"},
 }
 
 // kernelFeature reports required features that the kernel is known to lack. A feature that could not be determined is
@@ -91,7 +91,7 @@ var features = []struct{ name, user string }{
 func kernelFeature(_ *inventory.Cluster, s subject) diag.Problems {
 	var all diag.Problems
 	for _, f := range features {
-		if s.facts.Features[f.name] != survey.No {
+		if s.facts.Features[f.name] != hostfacts.No {
 			continue
 		}
 		all = append(all, diag.Problem{
@@ -100,7 +100,7 @@ func kernelFeature(_ *inventory.Cluster, s subject) diag.Problems {
 			Fix:     "install a kernel of the system's own (on Debian: apt-get install linux-image-amd64), and boot it",
 		})
 	}
-	if s.facts.Features[survey.IPForward] == survey.No {
+	if s.facts.Features[hostfacts.IPForward] == hostfacts.No {
 		all = append(all, diag.Problem{
 			Measured: "net.ipv4.ip_forward cannot be set", Wanted: "net.ipv4.ip_forward = 1",
 			Summary: "net.ipv4.ip_forward cannot be set there, and pods are routed through their host",
@@ -208,7 +208,7 @@ func sudoLogs(_ *inventory.Cluster, s subject) diag.Problems {
 		return diag.Problems{{
 			Measured: "not known", Wanted: "no log of what is sent",
 			Summary: fmt.Sprintf("cannot determine whether sudo logs what %s sends, which includes keys and passwords: %s", s.facts.Login, why),
-			Fix:     survey.SudoListFix(s.facts.Login),
+			Fix:     hostfacts.SudoListFix(s.facts.Login),
 			At:      s.SSH.Where.At("become").Ptr(),
 		}}
 	}
@@ -219,7 +219,7 @@ func sudoLogs(_ *inventory.Cluster, s subject) diag.Problems {
 	return diag.Problems{{
 		Measured: set, Wanted: "no log of what is sent",
 		Summary: fmt.Sprintf("sudo logs there what %s sends (%s), which holds keys and passwords", s.facts.Login, set),
-		Fix:     survey.SudoFix(s.facts.Login, s.facts.SudoLogs),
+		Fix:     hostfacts.SudoFix(s.facts.Login, s.facts.SudoLogs),
 		At:      s.SSH.Where.At("become").Ptr(),
 	}}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/internal/etcd"
 )
 
@@ -88,7 +88,7 @@ func (r Result) brokenMember(name string) EtcdFault {
 	case e.Agreement.Differs():
 		f.Fix = r.sideFix(e.Agreement)
 	case e.Disputed == nil:
-		f.Fix = evidence.RejoinFix(name)
+		f.Fix = diagnostics.RejoinFix(name)
 	case 2*len(reached) > voters:
 		f.Fix = "bring back the other members of etcd first; `drover status` then names the commands for this one"
 	case len(reached) == 0:

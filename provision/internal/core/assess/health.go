@@ -8,7 +8,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/core/assess/quota"
+	"github.com/droverctl/drover/provision/internal/core/assess/etcdquota"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
@@ -29,7 +29,7 @@ func (a *assessor) findHealthFaults(now time.Time) {
 	}
 	var faults []string
 	if a.State.Etcd.Full && !a.inspect { // `drover status` reads the alarms of each member
-		faults = append(faults, quota.AlarmWithFix)
+		faults = append(faults, etcdquota.AlarmWithFix)
 	}
 	a.Outages = append(a.bigIPFaults(), a.State.API.Balancing.Faults(a.Cluster, now)...)
 	risks := append(exclusionFaults(a.Result), snapshotFaults(a.Result, now)...)

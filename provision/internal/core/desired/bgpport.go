@@ -11,7 +11,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
-	"github.com/droverctl/drover/provision/internal/checks/reach"
+	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -175,12 +175,12 @@ func (p *blockage) ask(ctx context.Context, w resource.Env, down []inventory.Hos
 // because its self IPs are in another route domain.
 func (p *blockage) bothWays(ctx context.Context, w resource.Env, down []inventory.Host) bool {
 	shell, err := w.Host(p.f5.Name)
-	dialer, able := shell.(reach.Host)
+	dialer, able := shell.(connectivity.Host)
 	if err != nil || !able || p.signed {
 		return false
 	}
 	silent := func(h inventory.Host) (bool, error) {
-		return reach.Silent(ctx, dialer.DialContext, netip.AddrPortFrom(h.Address, bgp.Port))
+		return connectivity.Silent(ctx, dialer.DialContext, netip.AddrPortFrom(h.Address, bgp.Port))
 	}
 	others := slices.DeleteFunc(p.c.Hosts(), func(h inventory.Host) bool {
 		return slices.ContainsFunc(down, func(d inventory.Host) bool { return d.Name == h.Name })

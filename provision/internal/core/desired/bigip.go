@@ -14,8 +14,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -151,7 +151,7 @@ func (in Inputs) configure(ctx context.Context, w resource.Env, f5 inventory.Big
 	}
 	// Do not send the password if sudo would log it, unless the inventory waives that check.
 	if _, waived := in.Cluster.Preflight.Waiver("sudo-logs", f5.Name); f5.SSH.Become == inventory.BecomeSudo && f5.Password.IsSet() && !waived {
-		if err := survey.Unlogged(ctx, shell, "would have to be sent the BGP password"); err != nil {
+		if err := hostfacts.Unlogged(ctx, shell, "would have to be sent the BGP password"); err != nil {
 			return err
 		}
 	}

@@ -17,9 +17,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact"
-	"github.com/droverctl/drover/provision/internal/checks/reach"
+	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
@@ -120,7 +120,7 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 				}
 			}
 			if err != nil && ctx.Err() == nil { // collect the pod's events and logs before it is deleted
-				err = fmt.Errorf("%w\n%s", err, evidence.Pod(ctx, api, pod.GetNamespace(), pod.GetName()))
+				err = fmt.Errorf("%w\n%s", err, diagnostics.Pod(ctx, api, pod.GetNamespace(), pod.GetName()))
 				err = b.blameGateway(ctx, w, h, err)
 			}
 			if err == nil && !b.NewCluster {
@@ -146,10 +146,10 @@ func admit(ctx context.Context, w resource.Env, name string) error {
 // blameGateway adds the likely cause and its fix to a test that got no answer, if the node is behind a gateway.
 func (b *builder) blameGateway(ctx context.Context, w resource.Env, h inventory.Host, failed error) error {
 	shell, err := w.Host(h.Name)
-	if err != nil || !errors.Is(failed, reach.ErrNoAnswer) {
+	if err != nil || !errors.Is(failed, connectivity.ErrNoAnswer) {
 		return failed
 	}
-	gateway, _ := evidence.FindGateway(ctx, shell, b.Cluster, h)
+	gateway, _ := diagnostics.FindGateway(ctx, shell, b.Cluster, h)
 	if gateway == nil {
 		return failed
 	}
@@ -210,7 +210,7 @@ func waitForAnswer(ctx context.Context, w resource.Env, pod *unstructured.Unstru
 			if err != nil {
 				return err
 			}
-			return reach.Answers(ctx, from.Dial, netip.AddrPortFrom(at, answerPort))
+			return connectivity.Answers(ctx, from.Dial, netip.AddrPortFrom(at, answerPort))
 		}),
 	}, w.Waiting)
 	if err == nil && by != "" {

@@ -7,7 +7,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 )
@@ -67,7 +67,7 @@ func (b *builder) unreadyNodes(ctx context.Context, w resource.Env) string {
 	for _, h := range b.hosts(b.Cluster.Hosts()) {
 		if len(out) < maxExplained && api.NodesReady(ctx, h.Name) != nil {
 			out = append(out, b.kubeletOf(h)(ctx, w))
-			if text := evidence.Pods(ctx, api, h.Name, CalicoNode()); text != "" {
+			if text := diagnostics.Pods(ctx, api, h.Name, CalicoNode()); text != "" {
 				out = append(out, text)
 			}
 		}
@@ -87,6 +87,6 @@ func pods(keys ...kube.Key) explainer {
 		if err != nil {
 			return ""
 		}
-		return evidence.Pods(ctx, api, "", keys...)
+		return diagnostics.Pods(ctx, api, "", keys...)
 	}
 }

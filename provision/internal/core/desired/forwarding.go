@@ -13,9 +13,9 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/checks/reach"
+	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/machine/interference"
@@ -103,10 +103,10 @@ func (f forwardingTest) throughGateway(ctx context.Context, w resource.Env, h in
 	if err != nil {
 		return err
 	}
-	if gateway, err := evidence.FindGateway(ctx, shell, f.cluster, h); gateway == nil {
+	if gateway, err := diagnostics.FindGateway(ctx, shell, f.cluster, h); gateway == nil {
 		return err
 	}
-	dialer, able := shell.(reach.Host)
+	dialer, able := shell.(connectivity.Host)
 	if !able {
 		return fmt.Errorf("the connection to %s opens no tunnels", h.Name)
 	}
@@ -117,7 +117,7 @@ func (f forwardingTest) throughGateway(ctx context.Context, w resource.Env, h in
 				return err // waitForAnswer has told of the policy
 			}
 			for range gatewayConnections { // without a ready pod, kube-proxy refuses them, which is an answer
-				err := reach.Answers(ctx, dialer.DialContext, f.service)
+				err := connectivity.Answers(ctx, dialer.DialContext, f.service)
 				if tunnel := (*host.TunnelError)(nil); errors.As(err, &tunnel) && tunnel.Forbidden {
 					w.AddNote(fmt.Sprintf("not verified: that %s reaches pods through its gateway, because its sshd forwards no connections", h.Name))
 					return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/core/steps/etcdmembers"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
-	"github.com/droverctl/drover/provision/internal/core/steps/voting"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -57,7 +57,7 @@ func (b *builder) joinEtcd(h inventory.Host, j *cluster.Machine, ready []plan.ID
 	// a snapshot (not stored on that machine), remove that machine, remove learners that never started, and add the
 	// new learner.
 	former := func(m etcd.Member) bool { return j.Etcd != nil && m.ID == j.Etcd.ID }
-	first := b.add(voting.Snapshot(j.Name, b.Now, former, ready...)).ID
+	first := b.add(etcdmembers.Snapshot(j.Name, b.Now, former, ready...)).ID
 	for _, step := range removal.PreviousMaster(*j, h.Address, first) {
 		first = b.add(step).ID
 	}
@@ -75,14 +75,14 @@ func (b *builder) addLearner(h inventory.Host, j *cluster.Machine, needs ...plan
 	return resource.Step{
 		ID: learnerID(h.Name), Needs: needs, Want: plan.State{"member": "known"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			m, err := voting.Member(ctx, seen, isNewMember(j, h))
+			m, err := etcdmembers.Member(ctx, seen, isNewMember(j, h))
 			if m == nil || err != nil {
 				return nil, err
 			}
 			return plan.State{"member": "known"}, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
-			return voting.RetryUntilDone(ctx, w, "etcd to accept "+h.Name+" as a learner", voting.ChangeLimit, func(ctx context.Context, c *etcd.Client) error {
+			return etcdmembers.RetryUntilDone(ctx, w, "etcd to accept "+h.Name+" as a learner", etcdmembers.ChangeLimit, func(ctx context.Context, c *etcd.Client) error {
 				_, err := c.AddLearner(ctx, manifests.EtcdPeerURL(h.Address))
 				return err
 			})
@@ -95,7 +95,7 @@ func (b *builder) promote(h inventory.Host, j *cluster.Machine) resource.Step {
 	return resource.Step{
 		ID: voteID(h.Name), Needs: []plan.ID{resource.UnitID(h.Name, manifests.EtcdUnit)}, Want: plan.State{"vote": "has one"},
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			m, err := voting.Member(ctx, seen, isNewMember(j, h))
+			m, err := etcdmembers.Member(ctx, seen, isNewMember(j, h))
 			if m == nil || err != nil {
 				return nil, err
 			}
@@ -105,7 +105,7 @@ func (b *builder) promote(h inventory.Host, j *cluster.Machine) resource.Step {
 			return plan.State{"vote": "has one"}, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
-			return voting.RetryUntilDone(ctx, w, "etcd on "+h.Name+" to catch up and get its vote", catchUpLimit, func(ctx context.Context, c *etcd.Client) error {
+			return etcdmembers.RetryUntilDone(ctx, w, "etcd on "+h.Name+" to catch up and get its vote", catchUpLimit, func(ctx context.Context, c *etcd.Client) error {
 				members, err := c.Agreed(ctx)
 				if err != nil {
 					return err

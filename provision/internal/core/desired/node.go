@@ -18,7 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/checks/allocatable"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/steps/voting"
+	"github.com/droverctl/drover/provision/internal/core/steps/etcdmembers"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/pki"
@@ -136,7 +136,7 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	if j := b.joiner(h.Name); j != nil && j.Etcd != nil {
 		// The credentials of a kubelet mark the host as joined. On a new machine they are written
 		// only after the member of the previous machine was removed.
-		needs = append(slices.Clone(needs), voting.RemovalID(j.Name, j.Etcd.ID))
+		needs = append(slices.Clone(needs), etcdmembers.RemovalID(j.Name, j.Etcd.ID))
 	}
 	join, joining := b.join(h, append(slices.Clone(needs), ids(inputs)...))
 	b.add(join)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/steps/voting"
+	"github.com/droverctl/drover/provision/internal/core/steps/etcdmembers"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -18,10 +18,10 @@ func removeStaleLearner(m etcd.Member, needs ...plan.ID) resource.Step {
 	if a := m.Address(); a.IsValid() {
 		at = a.String()
 	}
-	step := voting.Removal{ID: voting.RemovalID(at, m.ID), Member: m, What: "a learner that never started"}.Gone(needs...)
+	step := etcdmembers.Removal{ID: etcdmembers.RemovalID(at, m.ID), Member: m, What: "a learner that never started"}.Gone(needs...)
 	perform := step.Perform
 	step.Perform = func(ctx context.Context, w resource.Env, c plan.Change) error {
-		now, err := voting.Member(ctx, resource.Observation{Cluster: w.Cluster}, func(o etcd.Member) bool { return o.ID == m.ID })
+		now, err := etcdmembers.Member(ctx, resource.Observation{Cluster: w.Cluster}, func(o etcd.Member) bool { return o.ID == m.ID })
 		if now == nil || err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/checks/reach"
+	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/machine/membership"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
@@ -228,7 +228,7 @@ func (c *collector) signOfLife(ctx context.Context, s suspect, at netip.Addr) st
 	}
 	from := cmp.Or(c.CAHolder, s.Name) // firewalls let masters reach these ports
 	ports := []uint16{manifests.KubeletPort(s.Kubelet.Config), manifests.ProxyHealthPort, manifests.EtcdPeerPort}
-	switch sign, err := reach.SignOfLife(ctx, from, c.Fleet.Reader(from), at, ports); {
+	switch sign, err := connectivity.SignOfLife(ctx, from, c.Fleet.Reader(from), at, ports); {
 	case sign.Sure:
 		return sign.Text
 	case err != nil:

@@ -9,7 +9,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/core/identity"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
@@ -31,7 +31,7 @@ func (c *collector) askEtcd(ctx context.Context, needed bool) {
 func compare(ctx context.Context, access *cluster.Client, e Etcd) etcd.Agreement {
 	a := access.CompareEtcd(ctx, e.Status)
 	for _, name := range slices.Sorted(maps.Keys(e.Broken)) {
-		if e.Broken[name] != evidence.EtcdDiffers {
+		if e.Broken[name] != diagnostics.EtcdDiffers {
 			continue
 		}
 		a = a.Apart(name)
@@ -48,15 +48,15 @@ func compare(ctx context.Context, access *cluster.Client, e Etcd) etcd.Agreement
 func BrokenScope() probe.Scope { return probe.Scope{Units: []string{manifests.EtcdUnit}} }
 
 // broken returns the known causes of the masters whose etcd has failed, or is starting.
-func (c *collector) broken(ctx context.Context) map[string]evidence.EtcdCause {
+func (c *collector) broken(ctx context.Context) map[string]diagnostics.EtcdCause {
 	names := slices.DeleteFunc(inventory.Names(c.Cluster.KubeMasters), func(name string) bool {
 		unit := c.Probes[name].Units[manifests.EtcdUnit]
 		return !identity.HasNote(c.Probes[name]) || unit.Active != "activating" && unit.Active != "failed"
 	})
-	causes, found := make([]evidence.EtcdCause, len(names)), map[string]evidence.EtcdCause{}
+	causes, found := make([]diagnostics.EtcdCause, len(names)), map[string]diagnostics.EtcdCause{}
 	c.Fleet.Each(names, func(i int, name string) error {
-		if causes[i] = evidence.EtcdMissing; identity.HasEtcdData(c.Probes[name]) {
-			causes[i] = evidence.Etcd(ctx, c.Fleet.Reader(name))
+		if causes[i] = diagnostics.EtcdMissing; identity.HasEtcdData(c.Probes[name]) {
+			causes[i] = diagnostics.Etcd(ctx, c.Fleet.Reader(name))
 		}
 		return nil
 	})

@@ -11,8 +11,8 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/versions"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/internal/puppet"
 )
@@ -23,8 +23,8 @@ const largeFleet = 256
 // probeAll connects to all hosts and reads their current state with one script per host (the probe).
 func (c *collector) probeAll(ctx context.Context) {
 	always := probe.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.ReadOnAll, probe.Scope{PodNetwork: c.Cluster.PodCIDR})
-	if always.Vitals = survey.StoragePart(); c.want.Units {
-		always.Vitals = survey.ChangingPart(preflight.Files(c.Cluster))
+	if always.Vitals = hostfacts.StoragePart(); c.want.Units {
+		always.Vitals = hostfacts.ChangingPart(preflight.Files(c.Cluster))
 	}
 	if !c.want.Health { // check and status take no lock
 		always = always.And(epochScope())

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/droverctl/drover/provision/internal/core/balancing"
 	"github.com/droverctl/drover/provision/internal/core/identity"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
+	"github.com/droverctl/drover/provision/internal/core/services"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/fleet/history"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
@@ -57,7 +57,7 @@ type API struct {
 	PeersErr error
 	// Kubelets and Balancing are read only with Request.Health.
 	Kubelets  Kubelets
-	Balancing balancing.Found
+	Balancing services.Found
 }
 
 // Etcd holds the data read from etcd. In a State it has Status, Members and Agreement only if masters join, leave, are
@@ -71,7 +71,7 @@ type Etcd struct {
 	// Agreement says whether the members hold the same data.
 	Agreement etcd.Agreement
 	// Broken has the masters whose etcd is known not to start with its data, by name.
-	Broken map[string]evidence.EtcdCause
+	Broken map[string]diagnostics.EtcdCause
 	// Recovery is read from the hosts, not from etcd.
 	Recovery Recovery
 	// Full means that etcd raises NOSPACE. It is read only with Request.Health.

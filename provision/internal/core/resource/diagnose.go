@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 )
 
 // Diagnosable is a resource that can explain why a change of it failed.
@@ -37,14 +37,14 @@ func (e explainedError) Unwrap() error { return e.error }
 
 // knownCause returns a line on why a master's etcd cannot start, with the fix, or "". It stands before the journal,
 // because the end of a run repeats only the first lines of an error. A reset is advised only if the others agree.
-func knownCause(ctx context.Context, w Env, master string, cause evidence.EtcdCause) string {
+func knownCause(ctx context.Context, w Env, master string, cause diagnostics.EtcdCause) string {
 	if cause == "" {
 		return ""
 	}
 	fix := "another start does not help; `drover status` names the commands that do"
-	if s, err := w.Cluster.EtcdStatus(ctx); err == nil && s.Quorum().Has() && cause != evidence.EtcdDiffers {
+	if s, err := w.Cluster.EtcdStatus(ctx); err == nil && s.Quorum().Has() && cause != diagnostics.EtcdDiffers {
 		if others := w.Cluster.CompareEtcd(ctx, s); !others.Differs() && others.Err == nil {
-			fix = evidence.RejoinFix(master)
+			fix = diagnostics.RejoinFix(master)
 		}
 	}
 	return diag.FixInline.Join("etcd cannot start: "+string(cause), fix) + "\n"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
@@ -352,6 +352,6 @@ func (u Unit) Evidence(ctx context.Context, w Env) string {
 	if err != nil {
 		return ""
 	}
-	text, cause := evidence.UnitAndCause(ctx, h, u.Name, u.Ports...)
+	text, cause := diagnostics.UnitAndCause(ctx, h, u.Name, u.Ports...)
 	return knownCause(ctx, w, u.Host, cause) + text
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 )
 
 // parse parses the output of a probe, the read-only shell script that reports a host's state in named sections.
@@ -57,7 +57,7 @@ func (s *parser) section(name, body string) error {
 	case "running":
 		s.running(body)
 	case "vitals":
-		s.Running.Vitals, s.Running.VitalsErr = survey.ParsePart(strings.Clone(body), s.sent, time.Now())
+		s.Running.Vitals, s.Running.VitalsErr = hostfacts.ParsePart(strings.Clone(body), s.sent, time.Now())
 	case "commands":
 		for _, c := range strings.Fields(body) {
 			s.Commands[s.intern(c)] = true

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 )
 
 // Scope selects what a probe reads. A probe is a read-only shell script that reports a host's state.
@@ -29,7 +29,7 @@ type Scope struct {
 	// PodNetwork, if valid, includes the routes, links and mounts that pods need. Units must have kube-proxy.
 	PodNetwork netip.Prefix
 	// Vitals, if not empty, is the part of the survey that fills Running.Vitals.
-	Vitals survey.Part
+	Vitals hostfacts.Part
 }
 
 // And returns the union of both scopes.

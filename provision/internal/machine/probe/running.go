@@ -8,8 +8,8 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/machine/health"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/interference"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
 )
 
 // This file reads what can be wrong on a host although its files are as wanted and its units are active.
@@ -27,7 +27,7 @@ type Running struct {
 	// Answers has, by unit, what those said that are not well. The probe does not ask them; `drover status` does.
 	Answers map[string]health.Answer
 	// Vitals has the facts that Scope.Vitals asks for. It is nil without that, or if VitalsErr is set.
-	Vitals    *survey.Facts
+	Vitals    *hostfacts.Facts
 	VitalsErr error
 }
 

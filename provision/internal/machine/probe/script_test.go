@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/machine/survey"
+	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 )
 
 // The parts of the survey, and a script before the probe, do not disturb it with their variables.
@@ -16,7 +16,7 @@ func TestScriptsWithinAProbe(t *testing.T) {
 	if err := os.WriteFile(file, []byte("text\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for part, cpus := range map[survey.Part]bool{survey.StoragePart(): false, survey.ChangingPart([]string{file + ".gone"}): true} {
+	for part, cpus := range map[hostfacts.Part]bool{hostfacts.StoragePart(): false, hostfacts.ChangingPart([]string{file + ".gone"}): true} {
 		scope := Scope{Paths: []string{file, "/no\n" + filepath.Dir(file)}, Commands: []string{"sh"}, Vitals: part}
 		snap, printed, err := ProbeAfter(t.Context(), local{}, scope, "marker=other paths=; printf before; exit 3")
 		if err != nil || !strings.HasSuffix(string(printed), "before\n") || len(snap.Files) != 1 || snap.Texts[file] != "text" || !snap.Commands["sh"] {

@@ -15,7 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/resource/evidence"
+	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/fleet"
@@ -152,7 +152,7 @@ func (m *masters) compare(ctx context.Context, access *cluster.Client, usable []
 	}
 	a := access.CompareEtcd(ctx, status)
 	for _, master := range usable { // a member that has found a difference itself does not start
-		if slices.Contains(a.Skipped, master.Name()) && evidence.Etcd(ctx, master) == evidence.EtcdDiffers {
+		if slices.Contains(a.Skipped, master.Name()) && diagnostics.Etcd(ctx, master) == diagnostics.EtcdDiffers {
 			a = a.Apart(master.Name())
 		}
 	}

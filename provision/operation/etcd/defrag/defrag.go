@@ -9,7 +9,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/core/assess"
-	"github.com/droverctl/drover/provision/internal/core/assess/quota"
+	"github.com/droverctl/drover/provision/internal/core/assess/etcdquota"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/operation"
@@ -48,7 +48,7 @@ func (d defragmenting) Plan(in operation.Input) (*operation.Proposal, error) {
 	if err := cmp.Or(intact(s), withQuorum(d.etcd.Disputed)); err != nil {
 		return nil, err
 	}
-	p := &operation.Proposal{Checks: operation.NoChecks(), Heeds: []string{quota.AlarmWithFix}}
+	p := &operation.Proposal{Checks: operation.NoChecks(), Heeds: []string{etcdquota.AlarmWithFix}}
 	var members []etcd.MemberStatus
 	for _, m := range s.Members {
 		_, probed := in.Observed.Probes[m.Name]

@@ -12,7 +12,7 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/core/assess/quota"
+	"github.com/droverctl/drover/provision/internal/core/assess/etcdquota"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -157,16 +157,16 @@ func allowWrites(planned etcd.Status, after plan.ID) resource.Step {
 		var fullest etcd.MemberStatus
 		var full bool
 		_, err := r.await(ctx, "etcd to take a write", func(ctx context.Context, s etcd.Status) error {
-			fullest = quota.Fullest(s.Members)
+			fullest = etcdquota.Fullest(s.Members)
 			if full = fullest.DBQuota > 0 && fullest.DBSize+leastRoom > fullest.DBQuota; full {
 				return nil
 			}
 			return r.etcd.AllowWrites(ctx, s)
 		})
-		if err != nil || !full && !quota.Near(fullest) {
+		if err != nil || !full && !etcdquota.Near(fullest) {
 			return err
 		}
-		text := diag.FixBelow.Join(fmt.Sprintf("%s; %s", quota.Size(fullest), quota.AskObjects(ctx, r.Cluster)), quota.MakeRoom)
+		text := diag.FixBelow.Join(fmt.Sprintf("%s; %s", etcdquota.Size(fullest), etcdquota.AskObjects(ctx, r.Cluster)), etcdquota.MakeRoom)
 		if full {
 			return errors.New("etcd is still full: " + text)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/checks/reach"
+	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/fleet"
@@ -34,7 +34,7 @@ type planner struct {
 // gone is a master that was not reached, with any sign that it still runs.
 type gone struct {
 	manifests.Backend
-	Sign reach.Sign
+	Sign connectivity.Sign
 }
 
 // Observe asks etcd, and listens for the masters that were not reached. For a restore it lists the pods on the hosts.
@@ -83,28 +83,28 @@ func findGone(listed *inventory.Cluster, s *observed.State) (all []gone) {
 const witnesses = 3
 
 // signOf tries a master's ports from the masters that were reached and from some nodes. A node need not allow that.
-func signOf(ctx context.Context, r *observed.Reader, s *observed.State, m manifests.Backend) (sign reach.Sign) {
+func signOf(ctx context.Context, r *observed.Reader, s *observed.State, m manifests.Backend) (sign connectivity.Sign) {
 	port := r.Inventory().SSH.Port
 	if h, listed := r.Inventory().HostAt(m.Address); listed {
 		port = h.SSH.Port
 		if errors.As(s.Unreachable[h.Name], new(*host.AuthError)) {
-			sign = reach.Sign{Text: fmt.Sprintf("%s answers drover's SSH login", m.Address), Sure: true}
+			sign = connectivity.Sign{Text: fmt.Sprintf("%s answers drover's SSH login", m.Address), Sure: true}
 		}
 	}
 	c := s.Etcd.Recovery.Without(r.Inventory()).Without(func(h inventory.Host) bool { return s.Unreachable[h.Name] != nil })
 	from := slices.Concat(c.KubeMasters, c.KubeNodes[:min(len(c.KubeNodes), witnesses)])
 	type try struct { // a sign counts even if other ports could not be tried
-		sign reach.Sign
+		sign connectivity.Sign
 		err  error
 	}
 	tries, _ := observed.Each(r, inventory.Names(from), func(h fleet.Reader) (t try, _ error) {
-		t.sign, t.err = reach.SignOfLife(ctx, h.Name(), h, m.Address, reach.MasterPorts(port))
+		t.sign, t.err = connectivity.SignOfLife(ctx, h.Name(), h, m.Address, connectivity.MasterPorts(port))
 		return t, nil
 	})
 	for _, h := range from {
 		t := tries[h.Name]
 		if sign = sign.Or(t.sign); t.err != nil && h.Role == inventory.RoleMaster {
-			sign = sign.Or(reach.Sign{Text: "its ports could not be tried: " + t.err.Error()})
+			sign = sign.Or(connectivity.Sign{Text: "its ports could not be tried: " + t.err.Error()})
 		}
 	}
 	return sign

@@ -11,7 +11,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/checks/reach"
+	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/core/desired"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
@@ -71,7 +71,7 @@ func from(cluster, version string) Operation {
 
 func TestRefusals(t *testing.T) {
 	lost := func(names ...string) Operation { return Operation{Lost: names} }
-	sign := func(s reach.Sign) func(*planner, *observed.State) {
+	sign := func(s connectivity.Sign) func(*planner, *observed.State) {
 		return func(p *planner, _ *observed.State) { p.gone[0].Sign = s }
 	}
 	for _, tt := range []struct {
@@ -85,8 +85,8 @@ func TestRefusals(t *testing.T) {
 		}, "etcd has its quorum"},
 		{lost("m3"), "ss-", nil, "enough for a quorum"},
 		{lost("m2", "m3"), "ds-", nil, "m2 is not lost: drover has logged in"},
-		{lost("m2", "m3"), "d--", sign(reach.Sign{Text: "n1 connects", Sure: true}), "m2 is not lost: n1 connects"},
-		{lost("m2", "m3"), "d--", sign(reach.Sign{Text: "refused"}), "m2 may still run: refused (use --powered-off"},
+		{lost("m2", "m3"), "d--", sign(connectivity.Sign{Text: "n1 connects", Sure: true}), "m2 is not lost: n1 connects"},
+		{lost("m2", "m3"), "d--", sign(connectivity.Sign{Text: "refused"}), "m2 may still run: refused (use --powered-off"},
 		{lost("m2"), "d--", nil, "m3 (10.0.0.3) does not answer, and is not named"},
 		{lost("m2"), "d--", nil, "`drover etcd recover --lost m2 m3`"},
 		{lost("m2", "m3", "n1"), "d--", nil, "n1 is not lost"},

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/internal/checks/reach"
+	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/core/desired"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/resource"
@@ -45,7 +45,7 @@ func (r *recovering) stillLost(ctx context.Context, c *cluster.Client) error {
 		go func() {
 			var err error
 			if r.seen.Latest.Lost[m.Name] != m.Address {
-				if sign, _ := reach.SignOfLife(ctx, r.survivor.Name, through{c, r.survivor.Name}, m.Address, reach.MasterPorts(0)); sign.Sure {
+				if sign, _ := connectivity.SignOfLife(ctx, r.survivor.Name, through{c, r.survivor.Name}, m.Address, connectivity.MasterPorts(0)); sign.Sure {
 					err = fmt.Errorf("%s is back, so nothing was changed: %s", m.Name, sign.Text)
 				}
 			}

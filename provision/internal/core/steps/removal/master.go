@@ -11,7 +11,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/steps/voting"
+	"github.com/droverctl/drover/provision/internal/core/steps/etcdmembers"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -33,7 +33,7 @@ func (in Inputs) members() []uint64 {
 // Snapshot returns the step that takes an etcd snapshot before a master is removed. A remaining master stores it.
 func (in Inputs) Snapshot(n Node, needs ...plan.ID) resource.Step {
 	going := in.members()
-	return voting.Snapshot(n.Name, in.Now, func(m etcd.Member) bool { return slices.Contains(going, m.ID) }, needs...)
+	return etcdmembers.Snapshot(n.Name, in.Now, func(m etcd.Member) bool { return slices.Contains(going, m.ID) }, needs...)
 }
 
 // LeaveEtcd adds the steps that transfer leadership away from a master's etcd member and remove the member.
@@ -43,8 +43,8 @@ func (in Inputs) LeaveEtcd(n Node, what string, add func(resource.Resource) plan
 	if n.Etcd == nil {
 		return needs
 	}
-	r := voting.Removal{
-		ID: voting.RemovalID(n.Name, n.Etcd.ID), Member: *n.Etcd, What: what, NotLeaders: in.members(),
+	r := etcdmembers.Removal{
+		ID: etcdmembers.RemovalID(n.Name, n.Etcd.ID), Member: *n.Etcd, What: what, NotLeaders: in.members(),
 		Serial: "etcd", // shared with etcd's units, so that no etcd restarts while the members change
 	}
 	if !n.Etcd.Learner { // a learner cannot be the leader
@@ -77,7 +77,7 @@ func (in Inputs) checkRedundancy(ctx context.Context, w resource.Env, n Node) er
 		}
 	}
 	var why error // the last error before the time limit, which cancels a check
-	return voting.RetryUntilDone(ctx, w, "the other masters to be healthy without "+n.Name, redundancyLimit, func(ctx context.Context, c *etcd.Client) error {
+	return etcdmembers.RetryUntilDone(ctx, w, "the other masters to be healthy without "+n.Name, redundancyLimit, func(ctx context.Context, c *etcd.Client) error {
 		s, err := c.Status(ctx)
 		if err == nil {
 			err = s.RemovingEach(first...)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/steps/voting"
+	"github.com/droverctl/drover/provision/internal/core/steps/etcdmembers"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/plan"
@@ -47,7 +47,7 @@ func PreviousMaster(m cluster.Machine, address netip.Addr, after plan.ID) (steps
 		add(previousMasterNodeDeleted(m, after))
 	}
 	if m.Etcd != nil { // it is still an etcd member
-		member := voting.Removal{ID: voting.RemovalID(m.Name, m.Etcd.ID), Member: *m.Etcd, What: "of the previous machine"}
+		member := etcdmembers.Removal{ID: etcdmembers.RemovalID(m.Name, m.Etcd.ID), Member: *m.Etcd, What: "of the previous machine"}
 		add(member.Gone(after))
 	}
 	return steps

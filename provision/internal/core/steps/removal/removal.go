@@ -13,8 +13,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/core/steps/etcdmembers"
 	"github.com/droverctl/drover/provision/internal/core/steps/reset"
-	"github.com/droverctl/drover/provision/internal/core/steps/voting"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
@@ -121,7 +121,7 @@ func Of(in Inputs, forgotten []plan.ID) Steps {
 		if n.Master {
 			s.Emptied = append(s.Emptied, drained)
 			needs = slices.Concat(needs, in.Lists, before)
-			if id := voting.SnapshotID(n.Name); n.Etcd != nil && !slices.Contains(begin, id) {
+			if id := etcdmembers.SnapshotID(n.Name); n.Etcd != nil && !slices.Contains(begin, id) {
 				needs = append(needs, add(in.Snapshot(n, before...)))
 			}
 			if n.Reached {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/droverctl/drover/provision/internal/core/steps/voting"
+	"github.com/droverctl/drover/provision/internal/core/steps/etcdmembers"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/plan"
@@ -32,7 +32,7 @@ func (n Node) Leaving(stuck IfStuck) Leaving {
 	l := Leaving{Name: n.Name, Done: n.deletionID(), Same: n.isNode, IfStuck: stuck, Goal: "removed"}
 	l.Takes = []plan.ID{l.Done, ResetID(n.On()), plan.NewID(n.Name, "control-plane", "stopped")}
 	if n.Etcd != nil {
-		l.Takes = append(l.Takes, voting.RemovalID(n.Name, n.Etcd.ID))
+		l.Takes = append(l.Takes, etcdmembers.RemovalID(n.Name, n.Etcd.ID))
 	}
 	return l
 }

@@ -1,3 +1,0 @@
-// Package draft generates an initial inventory (drover's cluster configuration file) from data collected on the
-// machines, such as host names, addresses and routes. It does no I/O.
-package draft

@@ -1,0 +1,2 @@
+// Package bgppassword changes the passwords of a running cluster's BGP sessions, one BIG-IP after the other.
+package bgppassword
