@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/checks/capacity"
-	"github.com/droverctl/drover/provision/internal/core/services"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 )
 
@@ -18,9 +18,9 @@ func (s surveyor) addressesLeft(ctx context.Context, access *cluster.Client, all
 	if access == nil || len(all) == 0 {
 		return nil
 	}
-	devices := services.Devices(s.Cluster)
-	held, errs := services.ReadAll(ctx, access.Masters, devices, access.Bundle.UID())
-	found := services.Find(ctx, access, s.Cluster)
+	devices := lbservices.Devices(s.Cluster)
+	held, errs := lbservices.ReadAll(ctx, access.Masters, devices, access.Bundle.UID())
+	found := lbservices.Find(ctx, access, s.Cluster)
 	if found.Err != nil {
 		warnings = append(warnings, fmt.Sprintf("when the addresses on the BIG-IPs run out is not known: %v", found.Err))
 	}
@@ -43,12 +43,12 @@ func (s surveyor) addressesLeft(ctx context.Context, access *cluster.Client, all
 
 // servicesLogins returns, by name, why BIG-IPs cannot be used. Without a connected master nothing is tried.
 func (s surveyor) servicesLogins(ctx context.Context) map[string]error {
-	masters, devices := s.Access(nil, s.Cluster.KubeMasters).Masters, services.Devices(s.Cluster)
+	masters, devices := s.Access(nil, s.Cluster.KubeMasters).Masters, lbservices.Devices(s.Cluster)
 	if len(masters) == 0 {
 		return nil
 	}
 	// Any UID shows whether the partition can be read, and a new cluster has none yet.
-	_, errs := services.ReadAll(ctx, masters, devices, "preflight")
+	_, errs := lbservices.ReadAll(ctx, masters, devices, "preflight")
 	failed := map[string]error{}
 	for i, d := range devices {
 		if errs[i] != nil {

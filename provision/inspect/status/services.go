@@ -9,7 +9,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 	"github.com/droverctl/drover/provision/internal/core/identity"
-	"github.com/droverctl/drover/provision/internal/core/services"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 )
 
 // ServicesStatus is what the BIG-IPs have for the cluster's Services of type LoadBalancer.
@@ -77,19 +77,19 @@ func (p ServedPort) Count(state MemberState) (n int) {
 // Services reads the BIG-IPs through a master, and compares them with the API. A BIG-IP is read even if the API is down.
 func (o *Observation) Services(ctx context.Context) ServicesStatus {
 	out := ServicesStatus{SchemaVersion: 1, Cluster: o.Cluster.Name, BigIPs: []ServingBigIP{}, Problems: []string{}}
-	devices := services.Devices(o.Cluster)
+	devices := lbservices.Devices(o.Cluster)
 	if len(devices) == 0 {
 		return out
 	}
-	held, errs := make([]services.Held, len(devices)), make([]error, len(devices))
+	held, errs := make([]lbservices.Held, len(devices)), make([]error, len(devices))
 	if o.State.Phase == identity.Existing {
-		held, errs = services.ReadAll(ctx, o.State.Access.Masters, devices, o.State.UID)
+		held, errs = lbservices.ReadAll(ctx, o.State.Access.Masters, devices, o.State.UID)
 	} else {
 		for i, d := range devices {
 			errs[i] = fmt.Errorf("%s: it is not asked, because no cluster was found: `drover status` says more", d.Name)
 		}
 	}
-	found := services.Find(ctx, o.State.Access, o.Cluster)
+	found := lbservices.Find(ctx, o.State.Access, o.Cluster)
 	if found.Err != nil {
 		out.Problems = append(out.Problems, fmt.Sprintf("the Services of type LoadBalancer could not be read: %v", found.Err))
 	}
@@ -107,7 +107,7 @@ func (o *Observation) Services(ctx context.Context) ServicesStatus {
 	return out
 }
 
-func servingBigIP(d lbconfig.Device, held services.Held) ServingBigIP {
+func servingBigIP(d lbconfig.Device, held lbservices.Held) ServingBigIP {
 	out := ServingBigIP{Name: d.Name, Partition: d.Partition, AddressesLeft: held.AddressesLeft(d), Services: []ServedService{}}
 	for _, s := range held.Services {
 		served := ServedService{Namespace: s.Namespace, Name: s.Name, Ports: []ServedPort{}}
@@ -142,7 +142,7 @@ func memberState(m ltm.MemberState) MemberState {
 }
 
 // differences compares the BIG-IP with the Services of the API, and names the ports whose members are all down.
-func (b ServingBigIP) differences(d lbconfig.Device, services []services.Service) (problems []string) {
+func (b ServingBigIP) differences(d lbconfig.Device, services []lbservices.Service) (problems []string) {
 	const follow = "if that lasts, `journalctl -u drover-controller` on the masters says why"
 	add := func(fix, format string, args ...any) {
 		problems = append(problems, diag.FixInline.Join(b.Name+": "+fmt.Sprintf(format, args...), fix))

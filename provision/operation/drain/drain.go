@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/core/observed"
-	"github.com/droverctl/drover/provision/internal/core/services"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/operation"
 )
@@ -44,7 +44,7 @@ func (Uncordon) Select(c *inventory.Cluster, _ *observed.State) observed.Selecti
 type draining struct {
 	Drain
 	pods     observed.Pods
-	services services.Found
+	services lbservices.Found
 }
 
 // Observe lists the pods, and the Services that they serve.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/bigip/ltm"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/core/observed"
-	"github.com/droverctl/drover/provision/internal/core/services"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/operation"
@@ -86,12 +86,12 @@ func TestMembersAreDrainedOnlyWithServices(t *testing.T) {
 
 // Only a Service whose ready pods are all evicted is named.
 func TestLastPodsOfAService(t *testing.T) {
-	d := draining{Drain: Drain{Nodes: []string{"n1"}}, services: services.Found{Pods: map[types.NamespacedName][]string{}}}
+	d := draining{Drain: Drain{Nodes: []string{"n1"}}, services: lbservices.Found{Pods: map[types.NamespacedName][]string{}}}
 	for name, node := range map[string]string{"a": "n1", "b": "n2"} {
 		d.pods.Load.Pods = append(d.pods.Load.Pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "x", Name: name}, Spec: corev1.PodSpec{NodeName: node}})
 	}
 	for name, pods := range map[string][]string{"alone": {"a"}, "both": {"a", "b"}, "elsewhere": {"b"}, "empty": nil} {
-		d.services.Services = append(d.services.Services, services.Service{Key: ltm.Key{Namespace: "x", Name: name}})
+		d.services.Services = append(d.services.Services, lbservices.Service{Key: ltm.Key{Namespace: "x", Name: name}})
 		d.services.Pods[types.NamespacedName{Namespace: "x", Name: name}] = pods
 	}
 	if got := d.lastPods(); len(got) != 1 || !strings.Contains(got[0], "n1 has the last ready pods of the Service x/alone") {

@@ -9,8 +9,8 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/core/desired"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/services"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
@@ -20,7 +20,7 @@ import (
 // the BIG-IPs. It returns the IDs of the latter. Hosts are reset only after them: the objects are known by the
 // cluster's UID, which goes with the masters.
 func (r *resetting) removeServices() (removed []plan.ID) {
-	devices := services.Devices(r.in.Cluster)
+	devices := lbservices.Devices(r.in.Cluster)
 	if !r.all || len(devices) == 0 {
 		return nil
 	}
@@ -40,7 +40,7 @@ func (r *resetting) removeServices() (removed []plan.ID) {
 		r.p.Warnings = append(r.p.Warnings, "a controller may still run on a master that cannot be reached, and put virtual servers on the BIG-IPs again")
 	}
 	for _, d := range devices {
-		step := services.Removed(d, r.in.Observed.UID, stopped)
+		step := lbservices.Removed(d, r.in.Observed.UID, stopped)
 		r.p.Add(step)
 		removed = append(removed, step.ID)
 	}

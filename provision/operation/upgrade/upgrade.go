@@ -14,9 +14,9 @@ import (
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/services"
 	"github.com/droverctl/drover/provision/internal/core/versions"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/operation"
@@ -53,7 +53,7 @@ func (o Operation) Select(c *inventory.Cluster, _ *observed.State) observed.Sele
 type planner struct {
 	Operation
 	pods     observed.Pods // these two are read only if nodes may be drained
-	services services.Found
+	services lbservices.Found
 }
 
 // Observe refuses if a master is left out. It lists the pods and their Services, unless no node is drained.

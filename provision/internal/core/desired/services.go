@@ -2,7 +2,7 @@ package desired
 
 import (
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/core/services"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -16,7 +16,7 @@ func (b *builder) services(needs []plan.ID) error {
 		return err
 	}
 	b.apply(objects, needs)
-	settings := services.Settings(b.Cluster, b.Bundle.UID, needs)
+	settings := lbservices.Settings(b.Cluster, b.Bundle.UID, needs)
 	settings.Leave = b.Only != nil // a run for some hosts changes no Service
 	b.add(settings)
 	return nil

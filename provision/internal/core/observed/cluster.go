@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/identity"
-	"github.com/droverctl/drover/provision/internal/core/services"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/fleet/history"
@@ -102,7 +102,7 @@ func (c *collector) askMembers(ctx context.Context, access *cluster.Client) {
 	}
 	if c.want.Health && c.API.Err == nil {
 		asked.Go(func() { c.API.Kubelets = c.askKubelets(ctx, snapshot) })
-		asked.Go(func() { c.API.Balancing = services.Find(ctx, snapshot, c.Cluster) })
+		asked.Go(func() { c.API.Balancing = lbservices.Find(ctx, snapshot, c.Cluster) })
 	}
 	if c.want.Health && len(access.Masters) > 0 {
 		asked.Go(func() { c.Etcd.Full = access.Answering().EtcdFull(ctx, access.Bundle, c.Now()) })

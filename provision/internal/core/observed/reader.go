@@ -9,7 +9,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/identity"
-	"github.com/droverctl/drover/provision/internal/core/services"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/fleet"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
@@ -79,11 +79,11 @@ func (r *Reader) Pods(ctx context.Context) Pods {
 }
 
 // Services returns the Services that the BIG-IPs serve, with their ready pods.
-func (r *Reader) Services(ctx context.Context) services.Found {
+func (r *Reader) Services(ctx context.Context) lbservices.Found {
 	if len(r.source.Cluster.ServingBigIPs()) == 0 {
-		return services.Found{}
+		return lbservices.Found{}
 	}
-	return services.Find(ctx, r.state.Access, r.state.Etcd.Recovery.Without(r.source.Cluster)).WithPods(ctx, r.state.Access)
+	return lbservices.Find(ctx, r.state.Access, r.state.Etcd.Recovery.Without(r.source.Cluster)).WithPods(ctx, r.state.Access)
 }
 
 // EtcdStatus returns State.Etcd with its Status and Members, which it reads once.

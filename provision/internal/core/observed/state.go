@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision/internal/core/identity"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
-	"github.com/droverctl/drover/provision/internal/core/services"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/fleet/history"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
@@ -57,7 +57,7 @@ type API struct {
 	PeersErr error
 	// Kubelets and Balancing are read only with Request.Health.
 	Kubelets  Kubelets
-	Balancing services.Found
+	Balancing lbservices.Found
 }
 
 // Etcd holds the data read from etcd. In a State it has Status, Members and Agreement only if masters join, leave, are

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/bigip/icontrol"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/core/resource"
-	"github.com/droverctl/drover/provision/internal/core/services"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -46,7 +46,7 @@ func (d Drain) membersState(ctx context.Context, access *cluster.Client, node ku
 	if err != nil {
 		return "", err
 	}
-	members, err := services.MembersOn(ctx, api, node.Name)
+	members, err := lbservices.MembersOn(ctx, api, node.Name)
 	if err != nil {
 		return "", err
 	}
@@ -64,14 +64,14 @@ func (d Drain) drainMembers(ctx context.Context, w resource.Env, node string) er
 		return err
 	}
 	if !d.Balanced { // the controller goes on after the last services block was removed
-		if goesOn, err := services.HasSettings(ctx, api); !goesOn {
+		if goesOn, err := lbservices.HasSettings(ctx, api); !goesOn {
 			return err
 		}
 	}
 	if err := api.DrainMembers(ctx, node); err != nil {
 		return err
 	}
-	var members *services.Members
+	var members *lbservices.Members
 	err = wait.For(ctx, wait.Condition{
 		What: "the BIG-IPs to send no new connections to " + node, Limit: min(d.Limit, membersLimit), Every: 2 * time.Second,
 		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
@@ -79,7 +79,7 @@ func (d Drain) drainMembers(ctx context.Context, w resource.Env, node string) er
 				return err
 			}
 			if members == nil {
-				found, err := services.MembersOn(ctx, api, node)
+				found, err := lbservices.MembersOn(ctx, api, node)
 				if err != nil {
 					return err
 				}
