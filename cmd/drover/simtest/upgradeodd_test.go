@@ -20,6 +20,29 @@ func TestPausedUpgradeHasRoom(t *testing.T) {
 	said(t, f, 0, "upgrade", "--auto-approve")
 }
 
+// A node with a full disk answers, but an upgrade takes it for one that is away.
+func TestMinorUpgradesWithAFullNode(t *testing.T) {
+	t.Parallel()
+	f := earlier(t, fleettest.Config{Masters: 1, Nodes: 2})
+	full := &f.Host("kube-node-2").Full
+	declare(t, f, "1.37.2", "containerd { version = \"2.3.8\" }\n")
+	full.Store(true)
+	says(t, said(t, f, 69, "upgrade", "--auto-approve", "--all"), "make room")
+	if has := links(f.Host("kube-node-1")); has["containerd/current"] != "2.3.8" || has["kubelet/current"] != "1.37.2" {
+		t.Fatalf("the other node has %v", has)
+	}
+	full.Store(false)
+	said(t, f, 0, "upgrade", "--auto-approve", "--all")
+
+	full.Store(true)
+	declare(t, f, "1.36.7", "containerd { version = \"2.3.8\" }\n")
+	order := restarts(f)
+	says(t, said(t, f, 69, "upgrade", "--auto-approve", "--back"), "kube-node-2 is left out, and its kubelet", "make room")
+	if len(order()) > 0 {
+		t.Errorf("it restarted %q", order())
+	}
+}
+
 // A node that is away does not end a command after its first plan. One that the way back cannot leave behind stops it
 // before any other is drained. Later, only that node is drained for what is a patch release to the others.
 func TestMinorUpgradesWithoutANode(t *testing.T) {

@@ -82,7 +82,7 @@ type upgrading struct {
 // Plan returns the inventory's desired state, with dependencies that order it as a rolling upgrade.
 func (o planner) Plan(in operation.Input) (*operation.Proposal, error) {
 	u := &upgrading{planner: o, in: in, last: versions.RecordOf(in.Cluster, in.Observed.Probes), p: &operation.Proposal{}, earlier: map[plan.ID][]plan.ID{}}
-	u.step, _ = versions.NextStep(in.Desired.Declared, in.Observed.Probes, o.request()) // its problems have stopped the command
+	u.step, _ = versions.NextStep(in.Desired.Declared, in.Observed.Upgradable(), o.request()) // its problems have stopped the command
 	u.minor, u.in.Desired.Held = u.step.Minor(), u.step.Held
 	if err := u.checkPreconditions(); err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func (u *upgrading) render() (err error) {
 
 // othersRunNewer reports whether a program other than the API server has yet to run its earlier minor version on some host.
 func (u *upgrading) othersRunNewer() bool {
-	for _, probe := range u.in.Observed.Probes {
+	for _, probe := range u.in.Observed.Upgradable() {
 		for _, program := range versions.Programs(versions.Kubernetes) {
 			has, _ := versions.Installed(probe, program)
 			if program != versions.APIServer && has != "" && (!versions.IsPatch(has, u.minor.To) || versions.Untried(probe, program)) {
@@ -135,11 +135,15 @@ func (u *upgrading) othersRunNewer() bool {
 
 // checkKubelets refuses API servers that do not work with the kubelet of a node that this run leaves out.
 func (u *upgrading) checkKubelets() error {
+	probes := u.in.Observed.Upgradable()
 	for _, n := range u.in.Observed.API.Nodes {
-		_, reached := u.in.Observed.Probes[n.Name]
+		_, reached := probes[n.Name]
 		if has := strings.TrimPrefix(n.Kubelet, "v"); !reached && has != "" && !versions.WorksWith(has, u.minor.To) {
-			return diag.WithFix(fmt.Errorf("%s is left out, and its kubelet %s does not work with API servers of %s", n.Name, has, u.minor.To),
-				fmt.Sprintf("make it reachable, or `drover node remove %s --unreachable`", n.Name))
+			fix := fmt.Sprintf("make it reachable, or `drover node remove %s --unreachable`", n.Name)
+			if why := u.in.Observed.LeftOut(n.Name); why != nil {
+				fix = why.Fix
+			}
+			return diag.WithFix(fmt.Errorf("%s is left out, and its kubelet %s does not work with API servers of %s", n.Name, has, u.minor.To), fix)
 		}
 	}
 	return nil

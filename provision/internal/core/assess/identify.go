@@ -17,9 +17,13 @@ import (
 // Settings that are invalid for the default versions (Cluster.Assumed) are errors if the cluster runs those
 // versions, and warnings otherwise.
 func (a *assessor) keptVersions() (*inventory.Cluster, error) {
+	probes := a.State.Probes
+	if a.Selection.Versions != nil {
+		probes = a.State.Upgradable()
+	}
 	// In disputed, an error is a tie between versions on the hosts that the inventory does not resolve. A warning
 	// is an upgrade that this command does not perform.
-	kept, disputed := versions.Keep(a.Cluster, a.State.Probes, versions.Command{Upgrade: a.Selection.Versions, SomeHosts: a.Selection.Partial(a.Cluster)})
+	kept, disputed := versions.Keep(a.Cluster, probes, versions.Command{Upgrade: a.Selection.Versions, SomeHosts: a.Selection.Partial(a.Cluster)})
 	if disputed.HasErrors() {
 		a.Cluster.Quote(disputed)
 		return kept, a.refuse(disputed.Err())
@@ -29,7 +33,7 @@ func (a *assessor) keptVersions() (*inventory.Cluster, error) {
 	}
 	var step versions.Step
 	if a.Selection.Versions != nil {
-		step, _ = versions.NextStep(a.Cluster, a.State.Probes, *a.Selection.Versions) // Keep has returned its problems
+		step, _ = versions.NextStep(a.Cluster, probes, *a.Selection.Versions) // Keep has returned its problems
 	} else if names := cordonedToUpgrade(a.State.API.Nodes); len(names) > 0 {
 		a.Waiting = append(a.Waiting, "an upgrade is paused, and has left these nodes cordoned: "+listing.Short(names, 5)+
 			". The same command goes on; `drover node uncordon` lets them take pods until then")

@@ -2,12 +2,14 @@ package observed
 
 import (
 	"errors"
+	"maps"
 	"net/netip"
 	"slices"
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/checks/preflight"
 	"github.com/droverctl/drover/provision/internal/core/identity"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
 // LeftOutError is the entry in State.Unreachable of a host that answers, but that the run must not change: its disk
@@ -23,6 +25,16 @@ func (e *LeftOutError) Error() string { return diag.FixInline.Join(e.Host+": "+e
 func (s *State) LeftOut(name string) *LeftOutError {
 	e, _ := errors.AsType[*LeftOutError](s.Unreachable[name])
 	return e
+}
+
+// Upgradable returns the probes that decide on the next upgrade. A node that is left out has no part in that, like one
+// that is off. The masters all count: they have the record of the last upgrade.
+func (s *State) Upgradable() map[string]probe.Snapshot {
+	probes := maps.Clone(s.Probes)
+	maps.DeleteFunc(probes, func(name string, _ probe.Snapshot) bool {
+		return s.LeftOut(name) != nil && !slices.Contains(s.Masters, name)
+	})
+	return probes
 }
 
 // Copy returns what the machine at a host's address is a copy of, or nil.
