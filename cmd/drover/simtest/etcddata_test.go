@@ -81,18 +81,24 @@ func TestMembersThatDifferOrCannotStart(t *testing.T) {
 		differ(t)
 		says(t, said(t, f, 0, "etcd", "snapshot"), "and no older one was pruned", "kube-master-1 (out of service)")
 	})
+	edit := func(path string) {
+		f.Host("kube-master-2").Machine.Edit(func(s *hosttest.State) {
+			file := s.Files[path]
+			file.Content += "# edited\n"
+			s.Files[path] = file
+		})
+	}
+	scene("they cannot be compared", func(t *testing.T) {
+		f.FailEtcdHashes(true)
+		defer f.FailEtcdHashes(false)
+		edit("/etc/systemd/system/etcd.service")
+		says(t, said(t, f, 1, "apply", "--auto-approve"), "whether all of etcd's members agree is not known")
+	})
 	scene("none has noticed it", func(t *testing.T) {
 		f.PartEtcd("kube-master-1")
 		differ(t)
 		says(t, said(t, f, 0, "etcd", "snapshot"), "it holds the data of kube-master-1, and no older one was pruned")
 
-		edit := func(path string) {
-			f.Host("kube-master-2").Machine.Edit(func(s *hosttest.State) {
-				file := s.Files[path]
-				file.Content += "# edited\n"
-				s.Files[path] = file
-			})
-		}
 		edit("/etc/systemd/system/etcd.service")
 		says(t, said(t, f, 1, "apply", "--auto-approve"), "hold different data")
 		edit("/etc/kubernetes/pki/bundle.drover")

@@ -26,6 +26,7 @@ type etcds struct {
 	format etcdFormat
 	apart  sync.Map // the names of the members whose data differ from the others'
 	hashed atomic.Int64
+	noHash atomic.Bool // requests for a hash fail
 
 	mu      sync.Mutex
 	members []etcdMember

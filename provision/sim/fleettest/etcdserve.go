@@ -102,7 +102,9 @@ func (e *etcd) HashKV(context.Context, *pb.HashKVRequest) (*pb.HashKVResponse, e
 	if e.learner() {
 		return nil, rpctypes.ErrGRPCNotSupportedForLearner
 	}
-	e.hashed.Add(1)
+	if e.hashed.Add(1); e.noHash.Load() {
+		return nil, rpctypes.ErrGRPCRequestTooManyRequests
+	}
 	out := &pb.HashKVResponse{Header: e.header(), Hash: 7, CompactRevision: -1, HashRevision: 1}
 	if _, apart := e.apart.Load(e.host.Name); apart {
 		out.Hash++
@@ -112,6 +114,9 @@ func (e *etcd) HashKV(context.Context, *pb.HashKVRequest) (*pb.HashKVResponse, e
 
 // PartEtcd gives a master's member other data than the rest, for good.
 func (f *Fleet) PartEtcd(name string) { f.etcds.apart.Store(name, true) }
+
+// FailEtcdHashes sets whether all members refuse to hash their data.
+func (f *Fleet) FailEtcdHashes(fail bool) { f.etcds.noHash.Store(fail) }
 
 // EtcdHashes returns how many hashes the members were asked for.
 func (f *Fleet) EtcdHashes() int64 { return f.etcds.hashed.Load() }

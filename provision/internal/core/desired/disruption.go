@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/wait"
 )
@@ -15,13 +16,30 @@ import (
 // that member. And the members must not differ: at its start, one may take the data of the other side.
 func canStopEtcd(master string) func(context.Context, resource.Env) error {
 	return func(ctx context.Context, w resource.Env) error {
-		if s, err := w.Cluster.EtcdStatus(ctx); err == nil && len(s.Members) > 1 && s.Quorum().Has() {
-			if members := w.Cluster.CompareEtcd(ctx, s); members.Differs() {
-				return fmt.Errorf("%s; `drover status` says how to keep one side", members)
-			}
+		if err := etcdAgrees(ctx, w.Cluster); err != nil {
+			return err
 		}
 		return waitForReplicas(ctx, func(ctx context.Context) error { return w.Cluster.CanStopEtcd(ctx, master) })
 	}
+}
+
+// etcdAgrees returns an error if etcd has a quorum, and its members differ or none could be compared. A single member
+// that cannot be compared stops nothing: a restart may be what it needs.
+func etcdAgrees(ctx context.Context, c *cluster.Client) error {
+	var members etcd.Agreement
+	for range 2 { // an election may spoil one comparison
+		s, err := c.EtcdStatus(ctx)
+		if err != nil || len(s.Members) < 2 || !s.Quorum().Has() {
+			return nil // CanStopEtcd judges these
+		}
+		switch members = c.CompareEtcd(ctx, s); {
+		case members.Differs():
+			return fmt.Errorf("%s; `drover status` says how to keep one side", members)
+		case len(members.Sides) == 1:
+			return nil
+		}
+	}
+	return fmt.Errorf("%s; run this again when `drover status` can compare them", members)
 }
 
 // canStopAPIServer returns the check that runs before a master's API server is restarted: another API server must
