@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/sim/fleettest"
 	"github.com/droverctl/drover/provision/sim/hosttest"
 )
@@ -105,4 +106,15 @@ func TestMembersThatDifferOrCannotStart(t *testing.T) {
 		says(t, said(t, f, 1, "apply", "--auto-approve"), "no master gets other keys")
 		says(t, said(t, f, 0, "etcd", "snapshot"), "no older one was pruned")
 	})
+}
+
+// A command without a plan to show still warns.
+func TestSnapshotSaysThatKeysWereRead(t *testing.T) {
+	t.Parallel()
+	f := settled(t, fleettest.Config{Masters: 3})
+	f.PowerOff("kube-master-1") // it would sign within its probe
+	f.Host("kube-master-2").Machine.HandleScript("# drover trust", func(*hosttest.State, hosttest.Call) host.Result {
+		return host.Result{Exit: 1, Stderr: []byte("it cannot sign")}
+	})
+	says(t, said(t, f, 0, "etcd", "snapshot"), "private keys had to be read")
 }

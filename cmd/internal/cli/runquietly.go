@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
@@ -19,6 +20,7 @@ func (a *app) operateQuietly(ctx context.Context, cluster *inventory.Cluster, o 
 	if err != nil {
 		return err
 	}
+	r.warn(p, &provision.Plan{Unreachable: p.Unreachable}) // the command's own result names those
 	r.operation, r.plan = o, p
 	if err := r.approveAndLock(ctx); err != nil || len(r.plan.Pending()) == 0 {
 		return err
