@@ -24,7 +24,7 @@ func TestReleasesAreLockedWithoutARegistry(t *testing.T) {
 	defer mirror.Close()
 	dead := httptest.NewServer(nil)
 	dead.Close()
-	c, problems := inventory.Load("../examples/lab")
+	c, problems := inventory.Load("../../../examples/lab")
 	if c == nil {
 		t.Fatal(problems)
 	}
