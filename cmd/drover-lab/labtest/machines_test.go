@@ -78,7 +78,7 @@ func TestPackagesComeFromTheLabsRepository(t *testing.T) {
 		t.Fatalf("kube-node-2 was made without haproxy and conntrack, and has %q", out)
 	}
 	// Nothing else is asked: there is no way out of the lab, only a time-out.
-	if out := l.SSH(t, "kube-node-2", "cat /etc/apt/sources.list; ls /etc/apt/sources.list.d"); out != "deb [trusted=yes] "+l.status(t).MirrorURL+"/apt ./" {
+	if out := l.SSH(t, "kube-node-2", "cat /etc/apt/sources.list; ls /etc/apt/sources.list.d"); out != "deb [trusted=yes] "+l.status(t).MirrorURL+"/apt/host ./" {
 		t.Errorf("packages come from %q, want the lab's mirror alone", out)
 	}
 	out := l.SSH(t, "kube-node-2", "sudo apt-get update -q 2>&1 && sudo DEBIAN_FRONTEND=noninteractive apt-get install -qy haproxy conntrack 2>&1")

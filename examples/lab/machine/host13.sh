@@ -2,7 +2,6 @@
 # Turns a fresh Debian 13 root ($1) into the image of a lab host.
 set -eu
 root=$1
-sh "$(dirname "$0")/host.sh" "$root"
 
 # They are what every shell finds first, as where a system has them by default.
 for program in "$root"/usr/lib/cargo/bin/sudo "$root"/usr/lib/cargo/bin/coreutils/*; do

@@ -150,7 +150,7 @@ func TestHosts(t *testing.T) {
 		host("f5-a", topology.Router, "10.90.0.5"),
 		host("f5-b", topology.Router, "10.90.0.6"),
 	}
-	want[4].Debian = "13"
+	want[4].Kind = topology.Host13
 	if diff := cmp.Diff(want, hosts(cluster), cmpopts.EquateComparable(netip.Addr{})); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}

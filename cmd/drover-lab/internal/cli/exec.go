@@ -80,6 +80,9 @@ it shows the log.`,
 			if m.Name == topology.Mirror {
 				return become([]string{"cat", dir.Path("mirror", "mirror.log")})
 			}
+			if m.Kind == topology.VM {
+				return fmt.Errorf("%s is a VM, whose disk only it can read: run `drover-lab ssh %[1]s sudo journalctl`, or read %s", m.Name, dir.Machine(m.Name, "console.log"))
+			}
 			// "upper" is the writable overlayfs layer of the machine's disk, which is readable even if the machine
 			// is off.
 			return become(append([]string{"journalctl", "-D", dir.Machine(m.Name, "upper/var/log/journal")}, given[1:]...))

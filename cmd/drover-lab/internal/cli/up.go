@@ -27,7 +27,10 @@ func (a *app) up() *cobra.Command {
 the current directory by default) real on this machine. Run again, it repairs
 what is missing and leaves the rest alone; machines the inventory has gained are
 added. A host with the label lab/debian = "13" becomes a machine of Debian 13, with
-sudo-rs and the coreutils of uutils. What it needs from this machine it installs on Debian and its like, and
+sudo-rs and the coreutils of uutils. The label lab/kind makes it "bare", like
+"ubuntu", like "rhel", or a "vm" with its own kernel: see ` + "`drover help lab`" + `.
+
+What up needs from this machine it installs on Debian and its like, and
 names elsewhere. The releases of Kubernetes and the rest are downloaded once, or
 compiled where their makers cannot be reached.`,
 		Example: `  drover-lab up examples/lab
@@ -89,8 +92,13 @@ func (a *app) upOptions(path string, without []string) (lab.UpOptions, error) {
 	return o, nil
 }
 
-// debianLabel is the host label that selects the Debian release of the host's lab machine.
-const debianLabel = "lab/debian"
+// kindOf returns the kind of machine that a host's labels ask for.
+func kindOf(h inventory.Host) topology.Kind {
+	if h.Labels["lab/kind"] == "" && h.Labels["lab/debian"] == "13" {
+		return topology.Host13
+	}
+	return topology.Kind(h.Labels["lab/kind"])
+}
 
 // hosts converts the inventory's hosts and BIG-IPs to lab hosts. A router stands in for each BIG-IP.
 func hosts(c *inventory.Cluster) []topology.Host {
@@ -100,7 +108,7 @@ func hosts(c *inventory.Cluster) []topology.Host {
 		if h.Role == inventory.RoleMaster {
 			role = topology.Master
 		}
-		hosts = append(hosts, topology.Host{Name: h.Name, Role: role, Address: h.Address, Debian: h.Labels[debianLabel]})
+		hosts = append(hosts, topology.Host{Name: h.Name, Role: role, Address: h.Address, Kind: kindOf(h)})
 	}
 	for _, b := range c.BigIPs {
 		hosts = append(hosts, topology.Host{Name: b.Name, Role: topology.Router, Address: b.PeerAddress})

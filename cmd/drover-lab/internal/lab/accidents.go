@@ -2,6 +2,7 @@ package lab
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 
@@ -16,6 +17,8 @@ type Hypervisor struct {
 	Labs Labs
 	Lab  string // "" selects the only lab
 }
+
+var errOwnAddress = errors.New("machines of the kinds ubuntu, rhel and vm have their address on their disk: use another kind")
 
 // DiskAction changes or copies the disk of one machine, like machine.Power.Snapshot.
 type DiskAction func(machine.Power, context.Context) error
@@ -35,6 +38,9 @@ func (v Hypervisor) Disks(ctx context.Context, verb string, action DiskAction, m
 		return err
 	}
 	return each(chosen, func(m topology.Machine) error {
+		if m.Kind == topology.VM {
+			return fmt.Errorf("%s %s: that works only for containers, and it is a VM", verb, m.Name)
+		}
 		if err := action(h.power(m), ctx); err != nil {
 			return fmt.Errorf("%s %s: %w", verb, m.Name, err)
 		}
@@ -49,6 +55,9 @@ func (v Hypervisor) Clone(ctx context.Context, original, to string) error {
 		if from.Machine, err = v.Labs.Machine(p.Lab.Name, original); err != nil {
 			return err
 		}
+		if from.Machine.Kind.SetsOwnAddress() || p.Machine.Kind.SetsOwnAddress() {
+			return errOwnAddress
+		}
 		return p.CloneOf(ctx, from)
 	}, to)
 }
@@ -60,6 +69,9 @@ func (v Hypervisor) Move(ctx context.Context, name string, to netip.Addr) error 
 		return err
 	}
 	defer done()
+	if m, _ := h.lab.Machine(name); m.Kind.SetsOwnAddress() {
+		return fmt.Errorf("%s: %w", name, errOwnAddress)
+	}
 	moved, err := h.lab.Move(name, to)
 	if err != nil {
 		return err

@@ -32,7 +32,7 @@ import (
 // offer is the mirror's configuration file: the content to serve.
 type offer struct {
 	Set components.Set `json:"set"` // release files and container images
-	Apt string         `json:"apt"` // directory of the apt repository
+	Apt string         `json:"apt"` // directory of the apt repositories
 }
 
 func offerFile(dir state.Dir) string { return dir.Path("mirror", "offer.json") }
@@ -120,7 +120,7 @@ func (l Labs) imagesCached(lab topology.Lab) (bool, error) {
 // startMirror starts the mirror, unless it already serves the same content. m holds that content. The mirror is
 // this binary, run in a network namespace and a cgroup of its own.
 func startMirror(ctx context.Context, h handle, m made) error {
-	content, err := json.Marshal(offer{Set: m.set, Apt: m.images[image.Host].Apt})
+	content, err := json.Marshal(offer{Set: m.set, Apt: h.dir.Path("mirror", "apt")})
 	if err != nil {
 		return fmt.Errorf("mirror: %w", err)
 	}

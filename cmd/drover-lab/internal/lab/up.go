@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/google/renameio/v2"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip"
@@ -109,6 +111,9 @@ func (l Labs) prepareThisMachine(ctx context.Context, lab topology.Lab, o *UpOpt
 		return err
 	}
 	wanted := labTools()
+	if slices.Contains(imageKinds(lab), image.VM) {
+		wanted = append(wanted, "qemu-system-x86", "fdisk", "e2fsprogs")
+	}
 	full := o.SkipComponents // no component has to be downloaded or compiled
 	if !o.SkipComponents {
 		var err error
@@ -164,7 +169,7 @@ func (l Labs) install(ctx context.Context, packages []string) error {
 
 // made holds the machine images and cluster components that a lab needs.
 type made struct {
-	images map[image.Kind]image.Image // always includes image.Host, whose apt repository the mirror serves
+	images map[image.Kind]image.Image
 	set    components.Set
 }
 
@@ -192,15 +197,13 @@ func (l Labs) make(ctx context.Context, lab topology.Lab, o UpOptions) (made, er
 	return m, err
 }
 
-// imageKinds returns the images that a lab needs. The Debian 13 and Puppet images are included only if a machine
-// uses them.
+// imageKinds returns the images that a lab needs.
 func imageKinds(lab topology.Lab) []image.Kind {
 	kinds := []image.Kind{image.Host, image.Router}
-	if slices.ContainsFunc(lab.Machines, func(m topology.Machine) bool { return kindOf(m) == image.Host13 }) {
-		kinds = append(kinds, image.Host13)
-	}
-	if _, ok := lab.Machine(topology.PuppetServer); ok {
-		kinds = append(kinds, image.Puppet)
+	for _, m := range lab.Machines {
+		if kind := image.Of(m); !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
 	}
 	return kinds
 }
@@ -230,7 +233,7 @@ func build(ctx context.Context, h handle, m made) error {
 		if err := h.power(mc).MountVolume(ctx); err != nil {
 			return err
 		}
-		return machine.Prepare(h.dir, h.lab, mc, m.imageOf(mc).Rootfs)
+		return machine.Prepare(h.dir, h.lab, mc, m.images[image.Of(mc)].Rootfs)
 	}); err != nil {
 		return err
 	}
@@ -238,6 +241,9 @@ func build(ctx context.Context, h handle, m made) error {
 		return err
 	}
 	if err := network.Ensure(ctx, h.lab); err != nil {
+		return err
+	}
+	if err := m.linkRepositories(h.dir.Path("mirror", "apt")); err != nil {
 		return err
 	}
 	if err := startMirror(ctx, h, m); err != nil {
@@ -252,17 +258,18 @@ func build(ctx context.Context, h handle, m made) error {
 	})
 }
 
-func (m made) imageOf(mc topology.Machine) image.Image { return m.images[kindOf(mc)] }
-
-// kindOf returns the image that a machine boots from.
-func kindOf(mc topology.Machine) image.Kind {
-	switch {
-	case mc.Role == topology.Router || mc.Role == topology.Client:
-		return image.Router
-	case mc.Role == topology.Puppet:
-		return image.Puppet
-	case mc.Debian == "13":
-		return image.Host13
+// linkRepositories fills the directory that the mirror serves as /apt with a link to each image's repository.
+func (m made) linkRepositories(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
 	}
-	return image.Host
+	for kind, img := range m.images {
+		link := filepath.Join(dir, string(kind))
+		if have, _ := os.Readlink(link); have != img.Apt {
+			if err := renameio.Symlink(img.Apt, link); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

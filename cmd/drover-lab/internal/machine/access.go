@@ -39,6 +39,11 @@ func EnsureKey(dir state.Dir, lab string) error {
 // disks, and its ssh_config.
 func WriteAccess(dir state.Dir, lab topology.Lab) error {
 	var known, config strings.Builder
+	for _, m := range lab.Machines {
+		if m.Kind == topology.VM { // ssh takes the first value that it finds
+			fmt.Fprintf(&config, "Host %s %s\n  ConnectTimeout 60\n\n", m.Name, m.Address())
+		}
+	}
 	fmt.Fprintf(&config, `# Reaches every machine of lab %q: ssh -F %s HOST
 Host *
   IdentityFile %s

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/droverctl/drover/cmd/drover-lab/internal/machine/image"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/state"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
@@ -101,8 +102,9 @@ func identity(dir state.Dir, lab topology.Lab, m topology.Machine) ([]file, erro
 		{path: "/etc/ssh/ssh_host_ed25519_key.pub", mode: 0o644, content: string(hostKey.public)},
 		authorized,
 		// The mirror's packages come over the lab's own network, unsigned.
-		{path: "/etc/apt/sources.list", mode: 0o644, content: fmt.Sprintf("deb [trusted=yes] http://%s/apt ./\n", lab.Mirror)},
+		{path: "/etc/apt/sources.list", mode: 0o644, content: fmt.Sprintf("deb [trusted=yes] http://%s/apt/%s ./\n", lab.Mirror, image.Of(m).Repository())},
 	}
+	files = append(files, networkFiles(lab, m)...)
 	// A router stands in for a BIG-IP. It runs FRRouting for BGP, and spreads connections over equal-cost routes by
 	// their ports. connections.service keeps each connection on its first next hop, as a BIG-IP does.
 	if m.Role == topology.Router {
@@ -112,6 +114,23 @@ func identity(dir state.Dir, lab topology.Lab, m topology.Machine) ([]file, erro
 			file{path: "/etc/sysctl.d/90-router.conf", mode: 0o644, content: "net.ipv4.ip_forward = 1\nnet.ipv4.fib_multipath_hash_policy = 1\n"})
 	}
 	return files, nil
+}
+
+// networkFiles returns the settings of the machine's network service, if it has one.
+func networkFiles(lab topology.Lab, m topology.Machine) []file {
+	settings := func(path string, mode fs.FileMode, format string) []file {
+		return []file{{path: path, mode: mode, content: fmt.Sprintf(format, m.Interfaces[0].Address, lab.Gateway)}}
+	}
+	switch m.Kind {
+	case topology.Ubuntu:
+		return settings("/etc/systemd/network/10-eth0.network", 0o644, "[Match]\nName=eth0\n[Network]\nAddress=%s\nGateway=%s\nDNS=%[2]s\n")
+	case topology.RHEL:
+		return settings("/etc/NetworkManager/system-connections/eth0.nmconnection", 0o600,
+			"[connection]\nid=eth0\ntype=ethernet\ninterface-name=eth0\n[ipv4]\nmethod=manual\naddress1=%s,%s\ndns=%[2]s\n[ipv6]\nmethod=link-local\n")
+	case topology.VM:
+		return settings("/etc/network/interfaces.d/ens3", 0o644, "auto ens3\niface ens3 inet static\n  address %s\n  gateway %s\n")
+	}
+	return nil
 }
 
 // names returns the files that have a machine's host name.

@@ -107,7 +107,12 @@ func keepOnce(ctx context.Context, dir state.Dir, lab topology.Lab, m topology.M
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	// On SIGTERM, systemd-nspawn shuts the machine down cleanly.
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = shutdownLimit
+	cmd.WaitDelay = limitOf(m, shutdownLimit)
+	if m.Kind == topology.VM {
+		if cmd.Cancel, err = powerButton(cmd); err != nil {
+			return 0, err
+		}
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS}
 	err = cmd.Run()
 	var exit *exec.ExitError
@@ -123,7 +128,7 @@ func keepOnce(ctx context.Context, dir state.Dir, lab topology.Lab, m topology.M
 }
 
 // Boot mounts the machine's root file system in its own mount namespace, and then replaces this process
-// with systemd-nspawn. It returns only on failure.
+// with systemd-nspawn or QEMU. It returns only on failure.
 func Boot(dir state.Dir, lab topology.Lab, m topology.Machine) error {
 	tree, err := cgroup.Open()
 	if err != nil {
@@ -135,6 +140,9 @@ func Boot(dir state.Dir, lab topology.Lab, m topology.Machine) error {
 	root, err := assemble(dir, m)
 	if err != nil {
 		return fmt.Errorf("%s: %w", m.Name, err)
+	}
+	if m.Kind == topology.VM {
+		return fmt.Errorf("%s: %w", m.Name, bootVM(dir, lab, m, root))
 	}
 	nspawn, err := exec.LookPath("systemd-nspawn")
 	if err != nil {

@@ -74,7 +74,8 @@ func (p Power) Stop(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", p.Machine.Name, err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, shutdownLimit+10*time.Second)
+	limit := limitOf(p.Machine, shutdownLimit) + 10*time.Second
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
 		on, err := p.On()
@@ -87,7 +88,7 @@ func (p Power) Stop(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%s: still running %s after being told to shut down: `drover-lab power kill %s` ends it: %w",
-				p.Machine.Name, shutdownLimit+10*time.Second, p.Machine.Name, ctx.Err())
+				p.Machine.Name, limit, p.Machine.Name, ctx.Err())
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
@@ -113,7 +114,8 @@ func (p Power) Cut(ctx context.Context) error {
 // AwaitReady waits until an SSH login to the machine works and systemd has finished booting. It returns an error if
 // any unit failed.
 func (p Power) AwaitReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, bootLimit)
+	limit := limitOf(p.Machine, bootLimit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var last error
 	for {
@@ -137,8 +139,8 @@ func (p Power) AwaitReady(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%s: not ready after %s: %w (last: %w); the end of its console:\n%s",
-				p.Machine.Name, bootLimit, ctx.Err(), last, p.console())
-		case <-time.After(100 * time.Millisecond):
+				p.Machine.Name, limit, ctx.Err(), last, p.console())
+		case <-time.After(limitOf(p.Machine, 100*time.Millisecond)):
 		}
 	}
 }
@@ -146,8 +148,12 @@ func (p Power) AwaitReady(ctx context.Context) error {
 // SystemState runs `systemctl is-system-running` over SSH, which waits for the end of the boot, and returns its
 // output, such as "running" or "degraded".
 func (p Power) SystemState(ctx context.Context) (string, error) {
-	cmd := exec.CommandContext(ctx, "ssh", "-F", p.Dir.SSHConfig(), "-o", "BatchMode=yes", "-o", "ConnectTimeout=3",
-		p.Machine.Name, "systemctl is-system-running --wait; true") //nolint:gosec // our own machine
+	ask := "systemctl is-system-running --wait; true"
+	if p.Machine.Kind == topology.Bare { // without D-Bus, only root can ask
+		ask = "sudo " + ask
+	}
+	timeout := fmt.Sprint("ConnectTimeout=", limitOf(p.Machine, 3*time.Second).Seconds())
+	cmd := exec.CommandContext(ctx, "ssh", "-F", p.Dir.SSHConfig(), "-o", "BatchMode=yes", "-o", timeout, p.Machine.Name, ask) //nolint:gosec // our own machine
 	var errs strings.Builder
 	cmd.Stderr = &errs
 	out, err := cmd.Output()

@@ -179,13 +179,20 @@ func Attach(ctx context.Context, lab topology.Lab, m topology.Machine) error {
 	if err := ip(ctx, fabricNS(lab.Name), outer...); err != nil {
 		return fmt.Errorf("%s: %w", m.Name, err)
 	}
+	if m.Kind == topology.VM { // its card has the machine's MAC address, so the veth needs another
+		return ip(ctx, ns, "link add wire up type bridge forward_delay 0", "tuntap add "+Tap+" mode tap", "link set "+Tap+" master wire up",
+			fmt.Sprintf("link set %s address %s master wire up", m.Interfaces[0].Name, lab.MAC(m.Name, 1)))
+	}
 	return configure(ctx, lab, m)
 }
+
+// Tap is the link in a VM's namespace to which QEMU connects its network card.
+const Tap = "tap0"
 
 // configure sets the addresses and routes of a machine whose links exist.
 func configure(ctx context.Context, lab topology.Lab, m topology.Machine) error {
 	lines := []string{"link set lo up"}
-	if m.NoAddress {
+	if m.NoAddress || m.Kind.SetsOwnAddress() {
 		return ip(ctx, Namespace(lab.Name, m.Name), append(lines, "link set "+m.Interfaces[0].Name+" up")...)
 	}
 	for _, i := range m.Interfaces {

@@ -15,7 +15,7 @@ type Host struct {
 	Role    Role // Master, Node, or Router for a BIG-IP; WithPuppet also uses Puppet
 	Address netip.Addr
 	Without []string // packages to remove from the machine's image
-	Debian  string   // Debian release; "" means 12
+	Kind    Kind
 }
 
 // clientNetworks is the address range of the networks between routers and their test clients. It is RFC 2544's
@@ -72,7 +72,7 @@ func Build(name, inventory string, hosts []Host) (Lab, error) {
 
 // add appends a machine for h. For a router it also appends a test client, and the network segment between the two.
 func (l *Lab) add(h Host) {
-	m := Machine{Name: h.Name, Role: h.Role, Without: h.Without, Debian: h.Debian, Interfaces: []Interface{
+	m := Machine{Name: h.Name, Role: h.Role, Without: h.Without, Kind: h.Kind, Interfaces: []Interface{
 		{Name: "eth0", Segment: Fabric, Address: netip.PrefixFrom(h.Address, l.Fabric().Prefix.Bits())},
 	}}
 	if h.Role != Router {
@@ -143,6 +143,8 @@ func (l Lab) Extend(hosts []Host) (Lab, error) {
 		case ok && (have.Address() != h.Address || have.Role != h.Role):
 			errs = append(errs, fmt.Errorf("%s: the lab has it as %s at %s, the inventory as %s at %s: take the lab down first",
 				h.Name, have.Role, have.Address(), h.Role, h.Address))
+		case ok && h.Kind != "" && have.Kind != h.Kind:
+			errs = append(errs, fmt.Errorf("%s: the lab has it as another kind than %q: take the lab down first", h.Name, h.Kind))
 		case ok: // already in the lab, unchanged
 		case !l.Fabric().Prefix.Contains(h.Address):
 			errs = append(errs, fmt.Errorf("%s: address %s is outside the lab's network %s: take the lab down first",
@@ -186,6 +188,8 @@ func checkHosts(hosts []Host) error {
 		switch {
 		case slices.Contains(own, h.Name):
 			errs = append(errs, fmt.Errorf("%s: the lab uses this name itself: rename the host", h.Name))
+		case !slices.Contains([]Kind{"", Host13, Bare, Ubuntu, RHEL, VM}, h.Kind):
+			errs = append(errs, fmt.Errorf("%s: the lab has no kind %q: choose bare, ubuntu, rhel or vm", h.Name, h.Kind))
 		case len(h.Name) > maxName:
 			errs = append(errs, fmt.Errorf("%s: a lab machine's name has at most %d characters", h.Name, maxName))
 		}

@@ -60,14 +60,29 @@ type Segment struct {
 	Gateway netip.Addr `json:"gateway,omitzero"`
 }
 
-// Machine is one systemd-nspawn container, which stands in for a real host or a BIG-IP, or serves the tests.
+// Kind is the system of a master or node, and the name of its image. The zero value is the usual host.
+type Kind string
+
+// The other kinds. Package image describes them.
+const (
+	Host13 Kind = "host13"
+	Bare   Kind = "bare"
+	Ubuntu Kind = "ubuntu"
+	RHEL   Kind = "rhel"
+	VM     Kind = "vm"
+)
+
+// SetsOwnAddress reports whether the machine's network service sets its address, from a file on its disk.
+func (k Kind) SetsOwnAddress() bool { return k == Ubuntu || k == RHEL || k == VM }
+
+// Machine is one systemd-nspawn container or VM, which stands in for a real host or a BIG-IP, or serves the tests.
 type Machine struct {
 	Name       string      `json:"name"`
 	Role       Role        `json:"role"`
 	Interfaces []Interface `json:"interfaces"` // the first is the machine's own address
 	Routes     []Route     `json:"routes,omitempty"`
 	Without    []string    `json:"without,omitempty"` // Debian packages to uninstall before the first boot
-	Debian     string      `json:"debian,omitempty"`  // Debian release; "" means 12
+	Kind       Kind        `json:"kind,omitempty"`
 	// NoAddress leaves its links without addresses and routes, as when DHCP does not answer.
 	NoAddress bool `json:"no_address,omitempty"`
 }

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -10,11 +11,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/lockfile"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine/debian"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 	"github.com/droverctl/drover/examples/lab"
 )
 
@@ -26,11 +29,49 @@ type Kind string
 
 // The kinds of images.
 const (
-	Host   Kind = "host"   // kube-masters and kube-nodes
+	Host   Kind = "host"   // the usual kube-master or kube-node
 	Host13 Kind = "host13" // like Host, but with Debian 13
+	Bare   Kind = "bare"   // a minimal installation
+	Ubuntu Kind = "ubuntu" // Debian with the network services of Ubuntu
+	RHEL   Kind = "rhel"   // Debian with those of RHEL
+	VM     Kind = "vm"     // with a kernel, for QEMU
 	Router Kind = "router" // the routers that stand in for BIG-IPs, and their test clients
 	Puppet Kind = "puppet" // the Puppet server
 )
+
+// parts returns the names of the lists (NAME.packages) and scripts (NAME.sh) that make an image, in the order in which
+// the scripts run. A part need not have both.
+func (k Kind) parts() []string {
+	return map[Kind][]string{
+		Host:   {"common", "container", "bare", "host", "apt"},
+		Host13: {"common", "container", "bare", "host", "apt", "host13"},
+		Bare:   {"common", "container", "bare", "apt"},
+		Ubuntu: {"common", "container", "bare", "apt", "ubuntu"},
+		RHEL:   {"common", "container", "bare", "apt", "rhel"},
+		VM:     {"common", "bare", "vm", "apt"},
+		Router: {"common", "container", "router"},
+		Puppet: {"common", "container", "puppet"},
+	}[k]
+}
+
+// Of returns the kind of image that a machine boots from.
+func Of(m topology.Machine) Kind {
+	switch m.Role {
+	case topology.Router, topology.Client:
+		return Router
+	case topology.Puppet:
+		return Puppet
+	}
+	return cmp.Or(Kind(m.Kind), Host)
+}
+
+// Repository returns the image whose apt repository fits this one.
+func (k Kind) Repository() Kind {
+	if slices.Contains(k.parts(), "apt") {
+		return k
+	}
+	return Host
+}
 
 // Image is a root file system in the cache.
 type Image struct {
@@ -109,17 +150,15 @@ type recipe struct {
 // that the lab's apt repository offers, not packages to install.
 func readRecipe(kind Kind) (recipe, error) {
 	r := recipe{kind: kind, files: map[string][]byte{}}
-	names := []string{"apt.packages", "common.sh", string(kind) + ".packages", string(kind) + ".sh"}
-	if kind == Host13 { // Host13 extends the Host image
-		names = append(names, "host.packages", "host.sh")
-	}
-	for _, name := range names {
-		content, err := fs.ReadFile(lab.Machine, "machine/"+name)
-		if err != nil {
-			return r, err
+	for _, part := range kind.parts() {
+		for _, name := range []string{part + ".packages", part + ".sh"} {
+			if content, err := fs.ReadFile(lab.Machine, "machine/"+name); err == nil {
+				r.files[name], r.order = content, append(r.order, name)
+			}
 		}
-		r.files[name] = content
-		r.order = append(r.order, name)
+	}
+	if len(r.order) == 0 {
+		return r, errors.New("there is no such kind")
 	}
 	for _, name := range r.order {
 		if !strings.HasSuffix(name, ".packages") || name == "apt.packages" {
@@ -135,7 +174,7 @@ func readRecipe(kind Kind) (recipe, error) {
 }
 
 func (r recipe) suite() debian.Suite {
-	if r.kind == Host13 {
+	if slices.Contains([]Kind{Host13, Bare, Ubuntu, VM}, r.kind) {
 		return debian.Trixie
 	}
 	return debian.Bookworm
@@ -165,23 +204,17 @@ func (r recipe) build(ctx context.Context, dir string, log io.Writer) error {
 	if err := os.MkdirAll(scripts, 0o755); err != nil {
 		return err
 	}
+	options := debian.Options{Suite: r.suite(), Packages: r.packages, Log: log}
 	for _, name := range r.order {
 		if err := os.WriteFile(filepath.Join(scripts, name), r.files[name], 0o755); err != nil {
 			return err
 		}
+		if strings.HasSuffix(name, ".sh") {
+			options.Hooks = append(options.Hooks, fmt.Sprintf(`sh %s/%s "$1"`, scripts, name))
+		}
 	}
 	rootfs := filepath.Join(tmp, "rootfs")
-	err := debian.Bootstrap(ctx, rootfs, debian.Options{
-		Suite: r.suite(), Packages: r.packages,
-		Hooks: []string{
-			fmt.Sprintf(`cp %s/apt.packages "$1/lab-apt.packages"`, scripts),
-			fmt.Sprintf(`sh %s/common.sh "$1"`, scripts),
-			fmt.Sprintf(`sh %s/%s.sh "$1"`, scripts, r.kind),
-			`rm "$1/lab-apt.packages"`,
-		},
-		Log: log,
-	})
-	if err != nil {
+	if err := debian.Bootstrap(ctx, rootfs, options); err != nil {
 		return err
 	}
 	if err := takeRepository(rootfs, filepath.Join(tmp, "apt")); err != nil {
