@@ -162,6 +162,9 @@ type Host struct {
 	Taints        []Taint           `json:"taints,omitempty"` // default of a master: the control plane taint
 	SSH           SSH               `json:"ssh"`              // the cluster's settings, overridden by the host's
 	Kubelet       Kubelet           `json:"kubelet"`          // likewise
+	// Containerd and KubeProxy are nil unless the host has such a block. See Cluster.ContainerdOf and KubeProxyOf.
+	Containerd *HostContainerd `json:"containerd,omitempty"`
+	KubeProxy  *KubeProxy      `json:"kube_proxy,omitempty"`
 }
 
 // Taint keeps pods that do not tolerate it off a host.

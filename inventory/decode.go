@@ -200,6 +200,10 @@ func decodeHost(b *block, r Role) Host {
 			decodeSSH(inner, &to.SSH)
 		case kubeletSpec.kind:
 			decodeKubelet(inner, &to.Kubelet)
+		case hostContainerdSpec.kind:
+			to.Containerd = decodeHostContainerd(inner)
+		case hostKubeProxySpec.kind:
+			to.KubeProxy = decodeHostKubeProxy(inner)
 		}
 	})
 	return h

@@ -292,6 +292,6 @@ func hostSpec(r Role) blockSpec {
 				unset: "the block's name, `-` and `each.key`",
 				help:  "The names of the hosts that `for_each` makes."},
 		},
-		blocks: []blockSpec{hostSSHSpec, hostKubeletSpec},
+		blocks: []blockSpec{hostSSHSpec, hostKubeletSpec, hostContainerdSpec, hostKubeProxySpec},
 	}
 }

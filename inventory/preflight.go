@@ -51,11 +51,12 @@ type Packages struct {
 // PreflightChecks are the IDs of the host checks, as waivers name them. They are API: never rename
 // or reuse one. A test compares the checks with this list.
 var PreflightChecks = []string{
-	"address-absent", "arch", "behind-gateway", "bgp-password", "ca-ends", "cgroup-v1", "clock-offset", "disk-free", "dns-broken", "file-missing", "firewall-flush",
+	"address-absent", "arch", "behind-gateway", "bgp-password", "ca-ends", "cgroup-v1", "clock-offset", "disk-free", "dns-broken",
+	"fapolicyd", "file-missing", "fips-mode", "firewall-flush",
 	"foreign-cluster", "foreign-cni", "foreign-etcd", "foreign-etcd-data", "foreign-kubelet", "foreign-kubernetes", "foreign-runtime",
-	"forward-policy", "hostname-twice", "inodes-free", "kernel-feature", "mac-twice", "machine-id-twice", "mtu-differs",
-	"network-overlap", "os-unproven", "package-missing", "port-taken", "port-unreachable", "product-uuid-twice", "puppet-managed", "read-only",
-	"selinux-enforcing", "services-login", "sudo-logs", "swap-on", "systemd-missing", "unit-overridden",
+	"forward-policy", "glibc-old", "hostname-twice", "inodes-free", "kernel-feature", "localhost-unknown", "mac-twice", "machine-id-twice", "mtu-differs",
+	"network-overlap", "noexec", "os-unproven", "package-missing", "port-taken", "port-unreachable", "product-uuid-twice", "puppet-managed", "read-only",
+	"return-path", "selinux-enforcing", "services-login", "sudo-logs", "swap-on", "systemd-missing", "unit-overridden",
 }
 
 func decodePreflight(b *block, p *Preflight) {

@@ -27,6 +27,9 @@ func (d *decoder) checkSettings(c *Cluster) {
 	s.program("kubelet", c.Kubernetes, c.Kubelet.Where, c.Kubelet.ExtraArgs, c.Kubelet.Config)
 	for _, h := range c.Hosts() {
 		s.program("kubelet", c.Kubernetes, h.Kubelet.Where, h.Kubelet.ExtraArgs, h.Kubelet.Config)
+		if h.KubeProxy != nil {
+			s.program("kube-proxy", c.Kubernetes, h.KubeProxy.Where, nil, h.KubeProxy.Config)
+		}
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 type LoadBalancer struct {
 	// Masters are all API servers, in the order of the inventory.
 	Masters []Backend
+	// RestrictOOMScore is that of Service.
+	RestrictOOMScore bool
 }
 
 // Backend is an API server.
@@ -26,7 +28,10 @@ func (l LoadBalancer) Files() ([]File, error) {
 		return nil, fmt.Errorf("manifests: load balancer: no masters")
 	}
 	return collect(
-		func() (File, error) { return fixed(HAProxyUnit, UnitDir+"/"+HAProxyUnit, Restart) },
+		func() (File, error) {
+			text, err := render(HAProxyUnit, l)
+			return File{UnitDir + "/" + HAProxyUnit, 0o644, text, Restart}, err
+		},
 		func() (File, error) {
 			text, err := render("haproxy.cfg", struct {
 				LoadBalancer

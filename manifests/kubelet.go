@@ -3,6 +3,9 @@ package manifests
 import (
 	"fmt"
 	"net/netip"
+	"slices"
+	"strings"
+	"time"
 )
 
 // CgroupDriver is the component that creates the cgroups of pods.
@@ -108,6 +111,12 @@ func (k Kubelet) Settings() (File, error) {
 		// A slow image must not delay the other pods of the node.
 		"serializeImagePulls":   false,
 		"maxParallelImagePulls": 5,
+		// Swap can come back with any boot, and must not take the node out then. Pods get none.
+		"failSwapOn": false,
+		"memorySwap": Object{"swapBehavior": "NoSwap"},
+	}
+	if !k.setsShutdown() {
+		c["shutdownGracePeriod"], c["shutdownGracePeriodCriticalPods"] = shutdownGrace.String(), shutdownGraceCritical.String()
 	}
 	if k.ResolvConf != "" {
 		c["resolvConf"] = k.ResolvConf
@@ -119,6 +128,41 @@ func (k Kubelet) Settings() (File, error) {
 		c["systemReserved"] = object(k.SystemReserved)
 	}
 	return configFile(KubeletConfigPath, c, k.Config)
+}
+
+// When a host shuts down, pods get the 30 seconds that are Kubernetes' default. Calico and CoreDNS end after them.
+const (
+	shutdownGraceCritical = 10 * time.Second
+	shutdownGrace         = 30*time.Second + shutdownGraceCritical
+)
+
+// setsShutdown reports whether the inventory says how pods end at a shutdown. The kubelet refuses most mixtures of that
+// with drover's periods.
+func (k Kubelet) setsShutdown() bool {
+	for key := range k.Config {
+		if strings.HasPrefix(key, "shutdownGracePeriod") {
+			return true
+		}
+	}
+	gates, _ := k.Config["featureGates"].(Object)
+	return slices.ContainsFunc([]string{"GracefulNodeShutdown", "AllBeta"}, func(gate string) bool {
+		return gates[gate] == false || strings.Contains(k.ExtraArgs["feature-gates"], gate+"=false")
+	})
+}
+
+// ShutdownDelay returns how long the kubelet may hold up a shutdown to end its pods, or 0 if it does not.
+func (k Kubelet) ShutdownDelay() time.Duration {
+	if !k.setsShutdown() {
+		return shutdownGrace
+	}
+	total, _ := time.ParseDuration(fmt.Sprint(k.Config["shutdownGracePeriod"])) // 0 if it is not set
+	byPriority, _ := k.Config["shutdownGracePeriodByPodPriority"].([]any)
+	for _, entry := range byPriority {
+		fields, _ := entry.(Object)
+		period, _ := time.ParseDuration(fmt.Sprintf("%vs", fields["shutdownGracePeriodSeconds"]))
+		total += period
+	}
+	return total
 }
 
 // object converts a map to an Object. Only Objects are merged key by key with Kubelet.Config, which lets the

@@ -15,6 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/versions"
+	"github.com/droverctl/drover/provision/internal/machine/hostservices"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
@@ -115,10 +116,11 @@ func (w *rendering) inputs() desired.Inputs {
 		},
 		Verify: options.Verify, Controller: options.Controller, Upgrade: w.Selection.Versions != nil, Declared: w.client.cluster,
 		Installed: w.installed, Interrupted: func(name string) bool { return interrupted[name] },
-		NewCluster:  w.State.Phase != identity.Existing,
-		Unreachable: func(name string) bool { return w.Unreachable[name] != nil },
-		Machine:     func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory },
-		Now:         options.Now, Run: w.client.runID,
+		NewCluster:   w.State.Phase != identity.Existing,
+		Unreachable:  func(name string) bool { return w.Unreachable[name] != nil },
+		Machine:      func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory },
+		HostServices: func(name string) hostservices.Found { return w.State.Probes[name].Running.Services },
+		Now:          options.Now, Run: w.client.runID,
 	}
 }
 

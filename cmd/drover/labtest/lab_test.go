@@ -68,6 +68,7 @@ type shape struct {
 	Identity           string            // the key that drover logs in with; the lab's when empty
 	Install            bool              // OS packages may be installed
 	Debian13           []string          // hosts with that, sudo-rs and uutils
+	Kinds              map[string]string // the label lab/kind, by host
 	Waive              map[string]string // checks of the preflight, and why
 	Lock               string            // the suite's when empty
 	// Access is how hosts are reached, RouterAccess what differs for routers: attributes
@@ -183,12 +184,14 @@ artifacts {
   {{with .shape.Lock}}lock = "{{.}}"{{end}}
 }
 {{range .masters}}kube_master "{{.}}" {
+  {{with index $.shape.Kinds .}}labels = { "lab/kind" = "{{.}}" }{{end}}
   address        = "{{call $.address .}}"
   failure_domain = "{{.}}"
 }
 {{end}}{{range .nodes}}kube_node "{{.}}" {
   address        = "{{call $.address .}}"
   failure_domain = "{{.}}"
+  {{with index $.shape.Kinds .}}labels = { "lab/kind" = "{{.}}" }{{end}}
   {{if call $.debian13 .}}labels = { "lab/debian" = "13" }{{end}}
   {{if eq . "kube-node-1"}}{{if or $.shape.KubeletOfFirstNode $.shape.ArgsOfFirstNode}}kubelet {
     {{with $.shape.KubeletOfFirstNode}}config = { {{.}} }{{end}}{{with $.shape.ArgsOfFirstNode}}

@@ -39,6 +39,7 @@ var (
 	recoveryLab  = named("dt-recovery", "10.94.45")
 	fullLab      = named("dt-full", "10.94.43")
 	autoscaleLab = named("dt-autoscale", "10.94.38")
+	stockLab     = named("dt-stock", "10.94.52")
 	accidentLab  = named("dt-accident", "10.94.50")
 )
 
@@ -64,6 +65,7 @@ var suite = labkit.Suite{
 		servicesLab.Lab,
 		autoscaleLab.Lab,
 		accidentLab.Lab,
+		stockLab.Lab,
 	},
 }
 

@@ -93,7 +93,7 @@ func bareWorlds() map[string]world {
 		"no haproxy and no conntrack": {
 			inventory: func(_ *testing.T, _ *cluster, s *shape) { s.Install = false },
 			codes:     refused(),
-			says: append(found("package-missing", node, "it lacks the package haproxy", "`apt-get install haproxy` there; or allow drover to: packages { install = true }"),
+			says: append(found("package-missing", node, "it lacks the package haproxy", "`apt-get update && apt-get install -y --no-install-recommends haproxy` there; or allow drover to: packages { install = true }"),
 				"WARN  package-missing  "+node, "it lacks the package conntrack"),
 		},
 	}

@@ -268,7 +268,7 @@ func TestABrokenLock(t *testing.T) {
 func TestWhatAnotherRunIsAtIsNotInTheWay(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
-	f.Settings = "kubelet { max_pods = 50 }\n"
+	f.Settings = noSwap
 	f.Add(0)
 	node, looks := f.Host("kube-node-1"), 0
 	node.Machine.Precede("# drover survey", func(*hosttest.State, hosttest.Call) {

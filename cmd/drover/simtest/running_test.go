@@ -40,7 +40,7 @@ func TestWrongWhileActive(t *testing.T) {
 	if node.Firewall.NoProxyRules.Load() || node.Firewall.NoCalicoRules.Load() {
 		t.Error("the rules are not back")
 	}
-	expect("check", 2, policy, "-P FORWARD ACCEPT")
+	expect("check", 2, policy, "-A FORWARD -d 10.128.0.0/9 -j ACCEPT")
 	rewrite(t, f, "ssh {\n", "preflight {\n  waive \"forward-policy\" {\n    reason = \"known\"\n  }\n}\nssh {\n")
 	expect("check", 0)
 

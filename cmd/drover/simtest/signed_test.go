@@ -25,6 +25,7 @@ func TestABigIPWhosePasswordOnlyTheClusterKnows(t *testing.T) {
 	}})
 	f.Peer("f5-a", true)
 	f.Settings = "bigip \"f5-a\" {\n  peer_address = \"10.90.9.5\"\n}\n"
+	f.Settings += noSwap
 	f.Add(1)
 	f.Host("kube-node-2").Swap.Store(1 << 20) // which ends each run before it touches anything
 	for _, verb := range [][]string{{"preflight"}, {"node", "add", "kube-node-2", "--auto-approve"}, {"apply", "--auto-approve"}} {

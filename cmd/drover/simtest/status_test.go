@@ -96,6 +96,8 @@ func TestStatusOfMachines(t *testing.T) {
 	containerd := func(exit int) {
 		node.Machine.HandleScript("# drover containerd", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: exit} })
 	}
+	rewrite(t, f, "ssh {\n", noSwap+"ssh {\n")
+	apply(t, f)
 	containerd(124)
 	node.Swap.Store(1024)
 	says(t, said(t, f, 2, "status"), "not well\n  kube-node-1: 1.0 MiB of swap", "mend swap-on on kube-node-1 first")

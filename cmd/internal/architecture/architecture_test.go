@@ -43,6 +43,7 @@ func TestArchitecture(t *testing.T) {
 		}
 	})
 	t.Run("each rule can fail", tr.testRules)
+	t.Run("hosts are asked for each program that is called", tr.testPrograms)
 }
 
 const header = "// Package x is an example.\npackage x\n"

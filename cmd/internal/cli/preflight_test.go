@@ -22,7 +22,7 @@ func surveyed(ahead time.Duration, swap int) host.Result {
 	for _, part := range [][2]string{
 		{"begin", now}, {"os", "ID=debian\nVERSION_ID=12\n"},
 		{"machine", fmt.Sprintf("kernel=6.1\narch=x86_64\nhostname=m\ncpus=4\nmemory-kib=8000000\nswap-kib=%d\nlogin=root\n", swap)},
-		{"resolv", "nameserver 10.0.0.53\n"}, {"commands", "ip sysctl nft haproxy conntrack systemctl apt-get\n"}, {"cgroup", "cgroup2fs\n"},
+		{"resolv", "nameserver 10.0.0.53\n"}, {"commands", "ip sysctl nft haproxy conntrack tar gzip modprobe dbus-daemon ipset iptables curl update-ca-trust systemctl apt-get\n"}, {"cgroup", "cgroup2fs\n"},
 		{"sudo", ""}, {"resolves", ""}, {"listeners", ""}, {"disks", ""}, {"readonly", ""}, {"lacks", ""}, {"features", ""},
 		{"ours", ""}, {"units", ""}, {"left", ""}, {"drove", ""}, {"authorities", ""}, {"finish", now}, {"end", ""},
 	} {
@@ -31,8 +31,19 @@ func surveyed(ahead time.Duration, swap int) host.Result {
 	return host.Result{Stdout: out.Bytes()}
 }
 
-func TestPreflight(t *testing.T) {
+// withoutSwap returns a machine whose inventory makes swap a FAIL.
+func withoutSwap(t *testing.T) *bare {
 	b := newBare(t)
+	text, err := os.ReadFile(filepath.Join(b.dir, "inventory.hcl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.write(t, "inventory.hcl", string(text)+"kubelet { config = { failSwapOn = true } }\n")
+	return b
+}
+
+func TestPreflight(t *testing.T) {
+	b := withoutSwap(t)
 	code, stdout, stderr := b.drover("", "preflight", "--fail-on=warn")
 	if want := "cluster one: 1 host: 0 FAIL, 0 WARN, 0 waived; nothing stands in the way\n"; code != 0 || stdout != want || stderr != "" {
 		t.Errorf("exit %d\n%s\n%s", code, stdout, stderr)
@@ -50,7 +61,7 @@ func TestPreflight(t *testing.T) {
 
 	b.clock, b.swap = 5*time.Minute, 1024
 	code, stdout, _ = b.drover("", "preflight")
-	for _, want := range []string{"FAIL  clock-offset  kube-master-1\n", "ahead of the one here", "FAIL  swap-on  kube-master-1\n", "      fix: `swapoff -a`", ": 2 FAIL, 0 WARN, 0 waived\n"} {
+	for _, want := range []string{"FAIL  clock-offset  kube-master-1\n", "ahead of the one here", "FAIL  swap-on  kube-master-1\n", "      fix: `swapoff -a && systemctl mask swap.target`", ": 2 FAIL, 0 WARN, 0 waived\n"} {
 		if code != 1 || !strings.Contains(stdout, want) {
 			t.Errorf("exit %d, no %q in\n%s", code, want, stdout)
 		}
@@ -73,7 +84,7 @@ func TestPreflight(t *testing.T) {
 // What stands in the way keeps apply from touching anything, also what was
 // approved; what is waived does not.
 func TestApplyStopsAtWhatStandsInTheWay(t *testing.T) {
-	b := newBare(t)
+	b := withoutSwap(t)
 	path, _ := b.save(t)
 	if n := b.asked.Load(); n != 0 {
 		t.Errorf("a plan asked %d times", n)

@@ -97,12 +97,13 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 			return nil, err
 		}
 	}
+	changes := func(id plan.ID) bool {
+		return slices.ContainsFunc(p.Changes, func(c plan.Change) bool { return c.ID == id && c.Action != plan.NoOp })
+	}
 	in := preflight.Inputs{
 		Cluster: k.Cluster, Facts: seen, Others: k.others(seen), Authorities: k.authorities(), Now: k.hosts.Now(),
-		Starts: func(host, unit string) bool {
-			id := resource.UnitID(host, unit)
-			return slices.ContainsFunc(p.Changes, func(c plan.Change) bool { return c.ID == id && c.Action != plan.NoOp })
-		},
+		Starts:     func(host, unit string) bool { return changes(resource.UnitID(host, unit)) },
+		MovesRules: func(host string) bool { return changes(resource.LegacyRulesID(host)) },
 	}
 	for _, f5 := range k.Cluster.BigIPs {
 		_, peers := k.State.API.Peers[f5.Name]

@@ -85,8 +85,7 @@ func capacityOfNew(v Survey) []CapacityCheck {
 	checks, _ := capacity.Waive(capacity.Tier1(in), v.Cluster, v.At, func(string) bool { return false })
 	return slices.DeleteFunc(checks, func(c CapacityCheck) bool {
 		_, ofHost := v.Cluster.Host(c.Subject)
-		return c.Status == CapacityPass || members[c.Subject] || !ofHost && len(members) > 0 ||
-			c.ID == "node-swap" // the preflight has its own swap check
+		return c.Status == CapacityPass || members[c.Subject] || !ofHost && len(members) > 0
 	})
 }
 
@@ -148,8 +147,8 @@ func SurveyHosts(ctx context.Context, s observed.Source, names []string) (seen m
 
 // survey is SurveyHosts. With the same command it queries the Puppet agents that check knows of. check may be nil.
 func (s surveyor) survey(ctx context.Context, names []string, check *puppetCheck) (seen map[string]Facts, failed map[string]error) {
-	commands := append(ospackage.Commands(ospackage.Of(s.Cluster)), "systemctl", "apt-get", "dnf")
-	scope := hostfacts.Scope{Commands: commands, Units: preflight.Units(), Names: preflight.Names(s.Cluster), Files: preflight.Files(s.Cluster)}
+	scope := hostfacts.Scope{Commands: commands(s.Cluster), Units: preflight.Units(), Names: preflight.Names(s.Cluster), Files: preflight.Files(s.Cluster),
+		PodNetwork: s.Cluster.PodCIDR}
 	seen, failed = map[string]Facts{}, map[string]error{}
 	var mu sync.Mutex
 	names = slices.DeleteFunc(names, func(name string) bool { return !s.Fleet.Connected(name) })
@@ -170,3 +169,11 @@ func (s surveyor) survey(ctx context.Context, names []string, check *puppetCheck
 	})
 	return seen, failed
 }
+
+// commands returns the programs by which the survey knows packages, systemd and the package manager.
+func commands(c *inventory.Cluster) []string {
+	return append(ospackage.Commands(ospackage.Of(c)), "systemctl", "apt-get", "dnf")
+}
+
+// Programs returns all programs that the preflight looks for on a host of the cluster.
+func Programs(c *inventory.Cluster) []string { return append(ospackage.Base(), commands(c)...) }

@@ -11,6 +11,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/checks/preflight"
 	"github.com/droverctl/drover/provision/internal/core/desired"
 	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/machine/hostservices"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 	"github.com/droverctl/drover/provision/internal/puppet"
 	"github.com/droverctl/drover/provision/internal/puppet/catalog"
@@ -180,6 +181,7 @@ func (s surveyor) managedOnNewHosts(ctx context.Context, seen map[string]Facts) 
 	}
 	all, err := desired.Installed(desired.Inputs{
 		Cluster: s.Cluster, Bundle: bundle, Now: s.Now, Unreachable: func(name string) bool { return programs[name] == "" },
+		HostServices: func(name string) hostservices.Found { return seen[name].Services },
 	})
 	if err != nil {
 		return nil, err

@@ -27,6 +27,9 @@ func (o *Observation) runningProblems() (ps problems) {
 		if o.State.Probes[h.Name].Running.Calico == probe.RulesMissing {
 			flaws.add(h.Name, "Calico's rules are gone from the kernel")
 		}
+		if o.State.Probes[h.Name].Running.Legacy == probe.LegacyStale {
+			flaws.add(h.Name, "Calico's former rules in legacy iptables drop the traffic of new pods")
+		}
 	}
 	effects := assess.KubeletFaults(o.Result, o.Source.Now())
 	for _, fault := range o.Faults {

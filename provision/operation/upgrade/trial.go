@@ -135,7 +135,7 @@ func usesIn(target resource.Set, c *inventory.Cluster, programs []string) (all [
 			where        inventory.Where
 		}{
 			{"etcd", "", c.Etcd.Where}, {"kube-apiserver", "", c.APIServer.Where}, {"kube-controller-manager", "", c.ControllerManager.Where},
-			{"kube-scheduler", "", c.Scheduler.Where}, {"kubelet", manifests.KubeletConfigPath, h.Kubelet.Where}, {"kube-proxy", manifests.KubeProxyConfigPath, c.KubeProxy.Where},
+			{"kube-scheduler", "", c.Scheduler.Where}, {"kubelet", manifests.KubeletConfigPath, h.Kubelet.Where}, {"kube-proxy", manifests.KubeProxyConfigPath, c.KubeProxyOf(h).Where},
 		} {
 			unit, text := file(h.Name, manifests.UnitDir+"/"+p.name+".service"), file(h.Name, p.config)
 			if unit == nil || !slices.Contains(programs, p.name) {

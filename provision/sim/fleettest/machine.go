@@ -118,6 +118,16 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.HandleScript("# drover switch", switchRelease)
 	m.HandleScript("# drover switch back", h.switchBack)
 	m.HandleScript("# drover start", h.startUnit)
+	m.HandleScript("# drover reload", func(s *hosttest.State, c hosttest.Call) host.Result {
+		if err := s.Put(c.Header().Vars["record"], c.Header().Vars["settings"]+"\n", 0o644, "root:root"); err != nil {
+			return host.Result{Exit: 1, Stderr: []byte(err.Error())}
+		}
+		return host.Result{}
+	})
+	m.HandleScript("# drover legacy rules", func(*hosttest.State, hosttest.Call) host.Result {
+		h.Firewall.Legacy.Store(false)
+		return host.Result{}
+	})
 	m.HandleScript("# drover felix", func(*hosttest.State, hosttest.Call) host.Result {
 		h.Firewall.NoCalicoRules.Store(false)
 		return host.Result{}

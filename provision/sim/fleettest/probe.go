@@ -103,7 +103,7 @@ func (h *Host) probeOutput(s *hosttest.State, asked hosttest.Header) []byte {
 	}
 	section("proxies")
 	section("running")
-	out.WriteString(dropIns(s))
+	out.WriteString(dropIns(s) + hostServices(s))
 	if asked.Vars["firewall"] != "" {
 		out.WriteString(h.Firewall.lines(s))
 	}

@@ -12,6 +12,8 @@ import (
 type Firewall struct {
 	// NoProxyRules and NoCalicoRules mean that the rules were flushed. A restart of kube-proxy or Felix brings them back.
 	NoProxyRules, NoCalicoRules atomic.Bool
+	// Legacy means that Calico's former rules are in legacy iptables. UnknownFelix means that Felix has another name.
+	Legacy, UnknownFelix atomic.Bool
 	// Drops means that iptables' chain FORWARD has the policy DROP.
 	Drops atomic.Bool
 	// DropsUnseen is the number of tests of its forwarding that a rule, which no probe reports, still makes fail.
@@ -20,7 +22,7 @@ type Firewall struct {
 
 // isWell reports whether the firewall is as a cluster needs it.
 func (f *Firewall) isWell() bool {
-	return !f.NoProxyRules.Load() && !f.NoCalicoRules.Load() && !f.Drops.Load()
+	return !f.NoProxyRules.Load() && !f.NoCalicoRules.Load() && !f.Drops.Load() && !f.Legacy.Load()
 }
 
 // policies returns what the probe and the survey print of forward chains.
@@ -42,7 +44,13 @@ func (f *Firewall) lines(s *hosttest.State) string {
 		}
 		return "nft\n"
 	}
-	return f.policies() + "proxy " + shown(&f.NoProxyRules) + "calico " + shown(&f.NoCalicoRules)
+	calico := "calico " + shown(&f.NoCalicoRules)
+	if f.NoCalicoRules.Load() && f.UnknownFelix.Load() {
+		calico = "no-felix\n"
+	} else if f.Legacy.Load() {
+		calico += "legacy stale\n"
+	}
+	return f.policies() + "proxy " + shown(&f.NoProxyRules) + calico
 }
 
 // dropIns returns what the probe and the survey print of the drop-ins that replace ExecStart.
@@ -55,4 +63,15 @@ func dropIns(s *hosttest.State) string {
 		}
 	}
 	return out.String()
+}
+
+// hostServices returns what the probe prints of the services of the host's system.
+func hostServices(s *hosttest.State) (out string) {
+	if _, there := s.Files["/run/systemd/resolve/resolv.conf"]; there {
+		out += "service resolv /run/systemd/resolve/resolv.conf\n"
+	}
+	if _, there := s.Files["/usr/sbin/NetworkManager"]; there {
+		out += "service NetworkManager\n"
+	}
+	return out
 }

@@ -32,7 +32,7 @@ func (h *Host) surveyed(s *hosttest.State, c hosttest.Call) host.Result {
 	for _, part := range [][2]string{
 		{"begin", now}, {"nested", nested}, {"os", "ID=debian\nVERSION_ID=12\n"},
 		{"machine", "kernel=6.1\narch=x86_64\nhostname=" + h.Name + "\ncpus=" + strconv.Itoa(cores) + "\nmemory-kib=" + strconv.Itoa(memoryKiB) + "\nswap-kib=" + strconv.FormatInt(h.Swap.Load(), 10) + "\nlogin=root\n" + puppet},
-		{"resolv", "nameserver 10.0.0.53\n"}, {"commands", "ip sysctl nft haproxy conntrack curl systemctl apt-get\n"}, {"cgroup", "2\n"},
+		{"resolv", "nameserver 10.0.0.53\n"}, {"commands", strings.TrimSuffix(c.Header().Vars["commands"], " dnf") + "\n"}, {"cgroup", "2\n"},
 		{"disks", h.disks()}, {"drove", drove},
 		{"sudo", ""}, {"resolves", ""}, {"listeners", ""}, {"readonly", ""}, {"lacks", ""}, {"features", ""},
 		{"ours", ""}, {"units", ""}, {"foreign", dropIns(s) + h.Firewall.policies()}, {"flushes", ""}, {"left", ""}, {"authorities", ""},
@@ -45,7 +45,7 @@ func (h *Host) surveyed(s *hosttest.State, c hosttest.Call) host.Result {
 
 // Trouble is what has gone wrong with a simulated machine. The zero value is well.
 type Trouble struct {
-	// Swap is the active swap space in KiB. A kubelet does not start with swap.
+	// Swap is the active swap space in KiB.
 	Swap atomic.Int64
 	// Full means that df shows no free space on its file systems.
 	Full atomic.Bool

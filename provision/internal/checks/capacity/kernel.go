@@ -10,16 +10,18 @@ import (
 // verdict for one host, and false if the check does not apply or the facts are unknown. A verdict's near is its
 // distance from the threshold, and at is the position of the related setting in the inventory.
 
-// nodeSwap warns about swap, because memory that a pod requested may be swapped out.
+// nodeSwap warns about swap that the inventory gives to pods, because memory that they requested may be swapped out.
 func nodeSwap(in Inputs) []Check {
 	return in.perHost("node-swap", in.Cluster.Hosts(), func(h inventory.Host, f HostFacts) (verdict, bool) {
-		measured := "no swap"
-		if f.Swap > 0 {
-			measured = size(f.Swap) + " of swap"
+		measured, swap := "no swap", f.Swap
+		if settings, _ := h.Kubelet.Config["memorySwap"].(map[string]any); swap > 0 && settings["swapBehavior"] != "LimitedSwap" {
+			measured, swap = "no swap for pods", 0
+		} else if swap > 0 {
+			measured = size(swap) + " of swap"
 		}
 		return verdict{
-			status: grade(f.Swap, 0, f.Swap), measured: measured, threshold: "none",
-			fix: "`swapoff -a`, and take it out of /etc/fstab", near: float64(-f.Swap), at: h.Kubelet.Where.At("config").Ptr(),
+			status: grade(swap, 0, swap), measured: measured, threshold: "none",
+			fix: "take memorySwap out of the kubelet's config", near: float64(-swap), at: h.Kubelet.Where.At("config").Ptr(),
 		}, f.Surveyed
 	})
 }
@@ -53,9 +55,9 @@ const (
 
 // nodeConntrack checks the kernel's conntrack limit, if kube-proxy is configured not to set it.
 func nodeConntrack(in Inputs) []Check {
-	return in.perHost("node-conntrack", in.Cluster.Hosts(), func(_ inventory.Host, f HostFacts) (verdict, bool) {
+	return in.perHost("node-conntrack", in.Cluster.Hosts(), func(h inventory.Host, f HostFacts) (verdict, bool) {
 		want := max(conntrackLeast, conntrackPerCore*int64(f.CPUs))
-		settings, _ := in.Cluster.KubeProxy.Config["conntrack"].(map[string]any)
+		settings, _ := in.Cluster.KubeProxyOf(h).Config["conntrack"].(map[string]any)
 		if perCore, set := settings["maxPerCore"]; !set || perCore != int64(0) {
 			return verdict{}, false
 		}
@@ -63,7 +65,7 @@ func nodeConntrack(in Inputs) []Check {
 			status:   least(f.Conntrack, want, 0),
 			measured: fmt.Sprintf("the limit is %d entries", f.Conntrack), threshold: fmt.Sprintf("%d", want),
 			fix:  fmt.Sprintf("set net.netfilter.nf_conntrack_max = %d, or let kube-proxy set it: leave out conntrack.maxPerCore = 0", want),
-			near: float64(f.Conntrack - want), at: in.Cluster.KubeProxy.Where.At("config").Ptr(),
+			near: float64(f.Conntrack - want), at: in.Cluster.KubeProxyOf(h).Where.At("config").Ptr(),
 		}, f.Conntrack > 0 && f.CPUs > 0
 	})
 }

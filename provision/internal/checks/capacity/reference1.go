@@ -65,8 +65,8 @@ func tier1Rules() []Rule {
 			Source:  "drover: a database is defragmented and restored beside itself",
 			Example: "20 GiB free, quota 8 GiB: 20 < 24: WARN",
 		}, {
-			ID: "node-swap", Tier: 1, Judges: "that nothing is swapped out",
-			Formula: "bytes of swap that are on", Threshold: "WARN above 0",
+			ID: "node-swap", Tier: 1, Judges: "that no pod is swapped out",
+			Formula: "bytes of swap that are on, if the kubelet has LimitedSwap", Threshold: "WARN above 0",
 			Source:  "Kubernetes: swap memory management",
 			Example: "2 GiB of swap are on: WARN",
 		}, {

@@ -273,7 +273,7 @@ func tier1Rows() []row1 {
 		{"on the device of /", three(1, on("m1", disk("/var/lib/etcd", func(d *Disk) { d.Mount, d.Source = "/", "/dev/sda" }))), "etcd-disk", "m1", Warn},
 
 		{"0 = 0", three(1), "node-swap", "n1", Pass},
-		{"1 GiB > 0", three(1, on("n1", func(f *HostFacts) { f.Swap = testGiB })), "node-swap", "n1", Warn},
+		{"pods get none", three(1, on("n1", func(f *HostFacts) { f.Swap = testGiB })), "node-swap", "n1", Pass},
 		{"not looked at", three(1, everywhere(func(f *HostFacts) { f.Surveyed = false })), "node-swap", "", ""},
 
 		{"1500 = 1500", three(1), "node-mtu", "n1", Pass},
@@ -323,6 +323,9 @@ func TestHostsAreToldTogether(t *testing.T) {
 	f := in.Hosts["n7"]
 	f.Swap = testGiB
 	in.Hosts["n7"] = f
+	for i := range in.Cluster.KubeNodes {
+		in.Cluster.KubeNodes[i].Kubelet.Config = inventory.Settings{"memorySwap": map[string]any{"swapBehavior": "LimitedSwap"}}
+	}
 	checks := Tier1(in)
 	if len(checks) > 20 {
 		t.Errorf("%d checks", len(checks))

@@ -30,7 +30,11 @@ type Inputs struct {
 	Now            time.Time
 	// Starts reports whether the plan starts or restarts a unit on a host. It is nil if there is no plan.
 	Starts func(host, unit string) bool
+	// MovesRules reports whether the plan moves Calico's rules on a host out of legacy iptables. It may be nil.
+	MovesRules func(host string) bool
 }
+
+func (in Inputs) movesRules(host string) bool { return in.MovesRules != nil && in.MovesRules(host) }
 
 // Identity holds the values that must be unique to a host.
 type Identity struct{ Hostname, MachineID string }
@@ -43,6 +47,14 @@ type subject struct {
 
 // member reports whether the host has already joined a cluster managed by drover.
 func (s subject) member() bool { return s.facts.Drover.Member }
+
+// unlessMember is the severity of a fault that stops a host from joining. On a member it must not hold up other repairs.
+func (s subject) unlessMember() diag.Severity {
+	if s.member() {
+		return diag.Warning
+	}
+	return diag.Error
+}
 
 // checkInput is the input of a check, with the hosts in inventory order.
 type checkInput struct {
@@ -58,14 +70,18 @@ var checks = []struct {
 	{"os-unproven", each(osUnproven)},
 	{"systemd-missing", each(systemdMissing)},
 	{"selinux-enforcing", each(selinuxEnforcing)},
+	{"fapolicyd", each(fapolicyd)},
+	{"fips-mode", each(fipsMode)},
 	{"arch", each(arch)},
+	{"glibc-old", each(glibcOld)},
 	{"kernel-feature", each(kernelFeature)},
 	{"cgroup-v1", each(cgroupV1)},
 	{"clock-offset", each(clockOffset)},
 	{"swap-on", each(swapOn)},
-	{"package-missing", each(packageMissing)},
+	{"package-missing", packageMissing},
 	{"file-missing", each(fileMissing)},
 	{"read-only", each(readOnly)},
+	{"noexec", each(noExec)},
 	{"sudo-logs", each(sudoLogs)},
 	{"disk-free", each(diskFree)},
 	{"inodes-free", each(inodesFree)},
@@ -77,6 +93,8 @@ var checks = []struct {
 	{gatewayCheck, behindGateway},
 	{"mtu-differs", mtuDiffers},
 	{"network-overlap", each(networkOverlap)},
+	{"return-path", each(returnPath)},
+	{"localhost-unknown", each(localhostUnknown)},
 	{"dns-broken", each(dnsBroken)},
 	{"port-taken", each(portTaken)},
 	{"port-unreachable", portUnreachable},
@@ -88,7 +106,7 @@ var checks = []struct {
 	{"foreign-kubernetes", each(foreignKubernetes)},
 	{"foreign-cni", each(foreignCNI)},
 	{"unit-overridden", unitOverridden},
-	{"forward-policy", each(forwardPolicy)},
+	{"forward-policy", forwardPolicy},
 	{"firewall-flush", each(firewallFlush)},
 	{"puppet-managed", puppetManaged},
 	{"ca-ends", caExpiry},

@@ -209,17 +209,17 @@ func TestTheInventoryKnowsAllChecks(t *testing.T) {
 func TestWaivers(t *testing.T) {
 	w := well()
 	for _, h := range []string{"m1", "n1", "n2"} {
-		w.on(h, func(f *hostfacts.Facts) { f.Swap = gib })
+		w.on(h, func(f *hostfacts.Facts) { f.Cgroup = 1 })
 	}
 	w.on("n2", func(f *hostfacts.Facts) { f.Nameservers = nil })
 	w.c.Preflight.Waivers = []inventory.Waiver{
-		{Check: "swap-on", Hosts: []string{"m1"}, Reason: "it is small"},
+		{Check: "cgroup-v1", Hosts: []string{"m1"}, Reason: "it is small"},
 		{Check: "dns-broken", Reason: "no pod needs it"},
 	}
 	want := []string{
-		"FAIL swap-on n1: 1.0 GiB of swap are on, with which the kubelet refuses to start",
-		"FAIL swap-on n2: 1.0 GiB of swap are on, with which the kubelet refuses to start",
-		"FAIL swap-on m1: 1.0 GiB of swap are on, with which the kubelet refuses to start [waived: it is small]",
+		"FAIL cgroup-v1 n1: it has control groups of version 1, with which the kubelet refuses to start",
+		"FAIL cgroup-v1 n2: it has control groups of version 1, with which the kubelet refuses to start",
+		"FAIL cgroup-v1 m1: it has control groups of version 1, with which the kubelet refuses to start [waived: it is small]",
 		"WARN dns-broken n2: /etc/resolv.conf names no name server, so pods there can only resolve cluster names [waived: no pod needs it]",
 	}
 	if d := cmp.Diff(want, lines(w.check())); d != "" || !w.check().HasErrors() {

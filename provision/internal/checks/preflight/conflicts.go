@@ -126,7 +126,7 @@ var (
 
 // Units returns the systemd units whose state the checks need.
 func Units() []string {
-	return slices.Concat(kubelets, runtimes, etcds, controlPlanes, []string{manifests.HAProxyUnit})
+	return slices.Concat(kubelets, runtimes, etcds, controlPlanes, []string{manifests.HAProxyUnit, fapolicydUnit})
 }
 
 // foreign reports those of the named units that are running or enabled and that drover did not install. what describes

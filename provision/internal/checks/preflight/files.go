@@ -59,7 +59,7 @@ func files(c *inventory.Cluster, h inventory.Host) []setting {
 	}
 	nested(h.Kubelet.Config, "the kubelet", h.Kubelet.Where)
 	flags(h.Kubelet.ExtraArgs, "the kubelet", h.Kubelet.Where)
-	nested(c.KubeProxy.Config, "kube-proxy", c.KubeProxy.Where)
+	nested(c.KubeProxyOf(h).Config, "kube-proxy", c.KubeProxyOf(h).Where)
 	flags(c.KubeProxy.ExtraArgs, "kube-proxy", c.KubeProxy.Where)
 	if h.Role == inventory.RoleMaster {
 		flags(c.Etcd.ExtraArgs, "etcd", c.Etcd.Where)

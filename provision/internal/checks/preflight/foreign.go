@@ -2,10 +2,12 @@ package preflight
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/machine/interference"
 )
 
 // This file checks for settings of others that keep units or the network from working.
@@ -27,29 +29,37 @@ func unitOverridden(r checkInput) diag.Problems {
 	})(r)
 }
 
-// forwardPolicy reports forward chains that drop the cluster's traffic. That is an error for a host that is about to
-// join and attract requests. On a member it must not hold up other repairs.
-func forwardPolicy(c *inventory.Cluster, s subject) diag.Problems {
-	var all diag.Problems
-	for _, chain := range s.facts.Foreign.HarmfulChains(c, s.Role, "") {
-		p := diag.Problem{Measured: chain.String() + ": policy drop", Wanted: "the traffic of pods accepted", Summary: chain.Summary(), Fix: chain.Fix(c)}
-		if s.member() {
-			p.Severity = diag.Warning
+// forwardPolicy reports forward chains that drop the cluster's traffic. A member only gets a warning, unless the plan
+// takes away the rules by which Calico has accepted that traffic so far.
+func forwardPolicy(r checkInput) diag.Problems {
+	return each(func(c *inventory.Cluster, s subject) (all diag.Problems) {
+		for _, f := range s.facts.Foreign.ForwardFaults(c, s.Role) {
+			p := diag.Problem{Severity: s.unlessMember(), Measured: "not forwarded", Wanted: "the traffic of pods accepted", Summary: f.Summary, Fix: f.Fix}
+			if slices.ContainsFunc(s.facts.Foreign.Chains, interference.Chain.IsLegacy) && r.movesRules(s.Name) {
+				p.Severity = diag.Error
+			}
+			all = append(all, p)
 		}
-		all = append(all, p)
-	}
-	return all
+		return all
+	})(r)
 }
 
-// firewallFlush warns of an enabled nftables.service whose file deletes all rules.
-func firewallFlush(_ *inventory.Cluster, s subject) diag.Problems {
-	file := s.facts.FlushedBy
-	if file == "" {
-		return nil
+// firewallFlush warns of a firewall service that deletes the rules of others when it is reloaded.
+func firewallFlush(_ *inventory.Cluster, s subject) (all diag.Problems) {
+	warn := func(measured, summary, fix string) {
+		all = append(all, diag.Problem{Severity: diag.Warning, Measured: measured, Wanted: "only its own tables flushed", Summary: summary, Fix: fix})
 	}
-	return diag.Problems{{
-		Severity: diag.Warning, Measured: "flush ruleset in " + file, Wanted: "only its own tables flushed",
-		Summary: fmt.Sprintf("nftables.service is enabled, and %s has `flush ruleset`: each reload deletes the rules of kube-proxy and Calico", file),
-		Fix:     "flush only the file's own tables, such as `flush table inet filter`; reload the service, and do not restart or stop it",
-	}}
+	if file := s.facts.FlushedBy; file != "" {
+		warn("flush ruleset in "+file, fmt.Sprintf("nftables.service is enabled, and %s has `flush ruleset`: each reload deletes the rules of kube-proxy and Calico", file),
+			"flush only the file's own tables, such as `flush table inet filter`; reload the service, and do not restart or stop it")
+	}
+	const effect = ": each reload deletes Calico's rules, and no network policy holds there until they are back, within 3 minutes"
+	switch {
+	case !s.facts.Firewall.Flushes:
+	case s.facts.Foreign.Manager == interference.UFW:
+		warn("MANAGE_BUILTINS=yes", "ufw has MANAGE_BUILTINS=yes"+effect, "set it to no, its default, in /etc/default/ufw")
+	default:
+		warn("firewalld 1", "it runs firewalld 1"+effect, "make each change with and without --permanent instead of reloading; after a reload, `drover apply` brings them back at once")
+	}
+	return all
 }

@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -144,7 +145,7 @@ func dnsBroken(_ *inventory.Cluster, s subject) diag.Problems {
 			all = append(all, diag.Problem{
 				Measured: n, Wanted: "a name server that pods can ask",
 				Summary: fmt.Sprintf("/etc/resolv.conf names %s: in CoreDNS's pod that is CoreDNS itself, which refuses to start when it would ask itself", n),
-				Fix:     `where systemd-resolved runs: kubelet { config = { resolvConf = "/run/systemd/resolve/resolv.conf" } }`,
+				Fix:     `list the servers that it asks in a file on the host, and name that: kubelet { config = { resolvConf = "/etc/resolv.pods.conf" } }`,
 				At:      s.Kubelet.Where.At("config").Ptr(),
 			})
 			break
@@ -152,8 +153,8 @@ func dnsBroken(_ *inventory.Cluster, s subject) diag.Problems {
 		if len(s.facts.Nameservers) == 0 {
 			all = append(all, diag.Problem{
 				Severity: diag.Warning, Measured: "no name server", Wanted: "a name server",
-				Summary: "/etc/resolv.conf names no name server, so pods there can only resolve cluster names",
-				Fix:     "name one in /etc/resolv.conf",
+				Summary: cmp.Or(s.facts.Services.ResolvConf, "/etc/resolv.conf") + " names no name server, so pods there can only resolve cluster names",
+				Fix:     "name one in the host's network settings",
 			})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -72,7 +73,7 @@ func portUnreachable(r checkInput) diag.Problems {
 		if e.bigIP != "" {
 			all = append(all, bigIPProblem(from[e][0]))
 		} else {
-			all = append(all, hostPortProblem(from[e]))
+			all = append(all, r.hostPortProblem(from[e]))
 		}
 	}
 	for _, s := range r.hosts {
@@ -89,7 +90,7 @@ func portUnreachable(r checkInput) diag.Problems {
 }
 
 // hostPortProblem returns the problem for failed attempts to reach one port of a host.
-func hostPortProblem(from []Attempt) diag.Problem {
+func (r checkInput) hostPortProblem(from []Attempt) diag.Problem {
 	a := from[0]
 	var names []string
 	for _, f := range from {
@@ -99,6 +100,9 @@ func hostPortProblem(from []Attempt) diag.Problem {
 		Host: a.To, Severity: severity(a), Measured: fmt.Sprintf("%s: from %s", a.Outcome, listed(names)), Wanted: "a connection to " + a.At.String(),
 		Summary: fmt.Sprintf("there is no connection to its port %d (%s) from %s: %s", a.At.Port(), a.For, listed(names), a.Outcome),
 		Fix:     "let TCP to " + a.At.String() + " through from there: " + cause(a),
+	}
+	if fix := r.openPorts(a); fix != "" {
+		p.Fix = fix
 	}
 	if a.Outcome == Refused && a.Listener == Unknown { // the port may just not be open yet
 		p.Severity = diag.Warning
@@ -110,6 +114,27 @@ func hostPortProblem(from []Attempt) diag.Problem {
 		p.Fix = "nothing, unless the sessions stay down; then " + p.Fix
 	}
 	return p
+}
+
+// openPorts returns the fix for a failed attempt if firewalld or ufw at its destination has the port closed, and
+// otherwise "". It opens all ports that the host needs: some are not tested until another host joins.
+func (r checkInput) openPorts(a Attempt) string {
+	from, _ := r.Cluster.Host(a.From)
+	to, _ := r.Cluster.Host(a.To)
+	s := subject{to, r.Facts[a.To]}
+	link, _ := s.ownInterface()
+	firewall, manager := s.facts.Firewall, s.facts.Foreign.Manager
+	zone := firewall.Zone(from.Address, link.Name)
+	if manager == "" || !firewall.Closes(zone, a.At.Port()) {
+		return ""
+	}
+	var closed []string
+	for _, p := range ports(r.Cluster, s) {
+		if p.at != loopback && p.number != manifests.ProxyHealthPort && firewall.Closes(zone, p.number) {
+			closed = append(closed, fmt.Sprint(p.number))
+		}
+	}
+	return fmt.Sprintf("%s there has the cluster's ports closed: %s", manager, manager.AllowPorts(zone, closed))
 }
 
 // bigIPProblem returns the problem for a host that cannot reach a BIG-IP.

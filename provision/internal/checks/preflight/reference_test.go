@@ -19,7 +19,7 @@ var update = flag.Bool("update", false, "write the reference of the checks")
 // typical are words of the findings that tell most of a check where others are shorter.
 var typical = []string{
 	"has no overlay", "it has 10.90.0.99", "port 6443, for the API server, is taken", "(the API server) from n1, n2", "BGP password",
-	"/etc/kubernetes/a: Puppet's", "decides on its version", "the CA etcd-ca", "the CA kubernetes",
+	"/etc/kubernetes/a: Puppet's", "decides on its version", "the CA etcd-ca", "the CA kubernetes", "the package curl",
 }
 
 // The reference tells of each check by what it says of the hosts that other tests have it judge.

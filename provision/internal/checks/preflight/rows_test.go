@@ -80,7 +80,7 @@ func rows(nginx hostfacts.Listener) map[string]row {
 		},
 		"SELinux": {
 			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.SELinux = true }) },
-			want:   []string{"FAIL selinux-enforcing n1: SELinux is enforcing, and its policies do not know what drover installs"},
+			want:   []string{"FAIL selinux-enforcing n1: SELinux is enforcing, and its policy keeps haproxy from the API servers"},
 		},
 		"another processor": {
 			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.Arch = "aarch64" }) },
@@ -93,7 +93,7 @@ func rows(nginx hostfacts.Listener) map[string]row {
 				})
 			},
 			want: []string{
-				"FAIL kernel-feature n1: its kernel 6.1.0 has no overlay, neither built in nor as a module, and containerd keeps images in it",
+				"FAIL kernel-feature n1: its kernel 6.1.0 has no overlay, neither built in nor as a module, which pods need",
 				"FAIL kernel-feature n1: net.ipv4.ip_forward cannot be set there, and pods are routed through their host",
 			},
 		},
@@ -168,24 +168,14 @@ func rows(nginx hostfacts.Listener) map[string]row {
 			},
 		},
 
-		"swap": {
-			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.Swap = 1 << 10 }) },
-			want:   []string{"FAIL swap-on n1: 1 KiB of swap are on, with which the kubelet refuses to start"},
-		},
-		"swap and a kubelet that bears it": {
-			change: func(w *world) {
-				w.on("n1", func(f *hostfacts.Facts) { f.Swap = gib })
-				w.c.KubeNodes[0].Kubelet.Config = inventory.Settings{"failSwapOn": false}
-			},
-		},
-
 		"packages": {
 			change: func(w *world) {
-				w.on("n1", func(f *hostfacts.Facts) { f.Commands = map[string]bool{"ip": true, "sysctl": true} })
+				w.on("n1", func(f *hostfacts.Facts) {
+					f.Commands["nft"], f.Commands["haproxy"], f.Commands["conntrack"] = false, false, false
+				})
 			},
 			want: []string{
-				"FAIL package-missing n1: it lacks the package nftables (there is no command nft): kube-proxy writes its rules with it",
-				"FAIL package-missing n1: it lacks the package haproxy (there is no command haproxy): it is the host's own way to the API servers",
+				"FAIL package-missing n1: it lacks the packages nftables (kube-proxy writes its rules with it), haproxy (it is the host's own way to the API servers)",
 				"WARN package-missing n1: it lacks the package conntrack (there is no command conntrack): nothing else shows the connections that kube-proxy has translated",
 			},
 		},
@@ -476,6 +466,7 @@ func rows(nginx hostfacts.Listener) map[string]row {
 	}
 	maps.Copy(all, diskRows())
 	maps.Copy(all, reachRows())
+	maps.Copy(all, stockRows())
 	return all
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
-	"github.com/droverctl/drover/provision/internal/machine/ospackage"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -55,19 +54,6 @@ func systemdMissing(_ *inventory.Cluster, s subject) diag.Problems {
 	return nil
 }
 
-// selinuxEnforcing reports SELinux in enforcing mode. Red Hat's policy blocks haproxy from the API server's port and does not
-// cover programs in /opt/drover.
-func selinuxEnforcing(_ *inventory.Cluster, s subject) diag.Problems {
-	if !s.facts.SELinux {
-		return nil
-	}
-	return diag.Problems{{
-		Measured: "enforcing", Wanted: "permissive",
-		Summary: "SELinux is enforcing, and its policies do not know what drover installs",
-		Fix:     "`setenforce 0`, and SELINUX=permissive in /etc/selinux/config; or waive selinux-enforcing with the policy that allows it as the reason",
-	}}
-}
-
 func arch(_ *inventory.Cluster, s subject) diag.Problems {
 	if s.facts.Arch == "x86_64" {
 		return nil
@@ -77,37 +63,6 @@ func arch(_ *inventory.Cluster, s subject) diag.Problems {
 		Summary: fmt.Sprintf("its processor is %s, and drover installs programs for x86_64", s.facts.Arch),
 		Fix:     "use a machine with an x86_64 processor",
 	}}
-}
-
-// features lists the required kernel features and what uses them.
-var features = []struct{ name, user string }{
-	{hostfacts.Overlay, "containerd keeps images in it"},
-	{hostfacts.Conntrack, "kube-proxy and Calico translate addresses with it"},
-	{hostfacts.NFTables, "kube-proxy and Calico write rules into it"},
-}
-
-// kernelFeature reports required features that the kernel is known to lack. A feature that could not be determined is
-// not reported.
-func kernelFeature(_ *inventory.Cluster, s subject) diag.Problems {
-	var all diag.Problems
-	for _, f := range features {
-		if s.facts.Features[f.name] != hostfacts.No {
-			continue
-		}
-		all = append(all, diag.Problem{
-			Measured: f.name + " absent", Wanted: f.name,
-			Summary: fmt.Sprintf("its kernel %s has no %s, neither built in nor as a module, and %s", s.facts.Kernel, f.name, f.user),
-			Fix:     "install a kernel of the system's own (on Debian: apt-get install linux-image-amd64), and boot it",
-		})
-	}
-	if s.facts.Features[hostfacts.IPForward] == hostfacts.No {
-		all = append(all, diag.Problem{
-			Measured: "net.ipv4.ip_forward cannot be set", Wanted: "net.ipv4.ip_forward = 1",
-			Summary: "net.ipv4.ip_forward cannot be set there, and pods are routed through their host",
-			Fix:     "make /proc/sys writable: in a container, that is its runtime's setting",
-		})
-	}
-	return all
 }
 
 func cgroupV1(_ *inventory.Cluster, s subject) diag.Problems {
@@ -152,41 +107,30 @@ func clockOffset(_ *inventory.Cluster, s subject) diag.Problems {
 	return diag.Problems{p}
 }
 
-func swapOn(_ *inventory.Cluster, s subject) diag.Problems {
-	if s.facts.Swap == 0 || s.Kubelet.Config["failSwapOn"] == false {
-		return nil
-	}
-	return diag.Problems{{
-		Measured: listing.Bytes(s.facts.Swap), Wanted: "none",
-		Summary: fmt.Sprintf("%s of swap are on, with which the kubelet refuses to start", listing.Bytes(s.facts.Swap)),
-		Fix:     "`swapoff -a`, and take it out of /etc/fstab; or say kubelet { config = { failSwapOn = false } }",
-		At:      s.Kubelet.Where.At("config").Ptr(),
-	}}
-}
+// swapOff lasts over a boot. Editing /etc/fstab does not: systemd finds a swap partition on a GPT disk by itself.
+const swapOff = "`swapoff -a && systemctl mask swap.target`"
 
-// packageMissing reports missing packages if drover is not allowed to install them.
-func packageMissing(c *inventory.Cluster, s subject) diag.Problems {
-	if c.Packages.Install {
+// swapOn reports swap where it harms. The kubelet starts with it, and gives pods none.
+func swapOn(_ *inventory.Cluster, s subject) diag.Problems {
+	p := diag.Problem{Severity: diag.Warning, Measured: listing.Bytes(s.facts.Swap), Wanted: "none", Fix: "unless the host needs it, run " + swapOff}
+	refuses, set := s.Kubelet.Config["failSwapOn"]
+	switch {
+	case s.facts.Swap == 0:
+		return nil
+	case set && refuses != false, slices.Contains(s.Kubelet.ExtraArgs["fail-swap-on"], "true"):
+		p.Severity, p.Summary, p.At = diag.Error, "with which the kubelet refuses to start", s.Kubelet.Where.At("config").Ptr()
+		p.Fix = swapOff + "; or take failSwapOn out of the inventory"
+	case s.Role == inventory.RoleMaster:
+		p.Summary = "so etcd can stall, and the cluster's keys can be written to it"
+	case older(s.facts.Kernel, 6, 3): // which brought tmpfs its option noswap
+		p.Summary = "and a kernel before 6.3 can write pods' Secrets to it"
+	case s.facts.Cgroup == 1:
+		p.Summary = "and control groups of version 1 do not keep pods from using it"
+	default:
 		return nil
 	}
-	var all diag.Problems
-	for _, p := range ospackage.Of(c) {
-		if s.facts.Commands[p.Command] {
-			continue
-		}
-		program, name := p.Installer(s.facts.Commands)
-		problem := diag.Problem{
-			Measured: "no " + p.Command, Wanted: name,
-			Summary: fmt.Sprintf("it lacks the package %s (there is no command %s): %s", name, p.Command, p.Why),
-			Fix:     fmt.Sprintf("`%s install %s` there; or allow drover to: packages { install = true }", program, name),
-			At:      c.Packages.Where.At("install").Ptr(),
-		}
-		if p.Optional {
-			problem.Severity = diag.Warning
-		}
-		all = append(all, problem)
-	}
-	return all
+	p.Summary = p.Measured + " of swap are on, " + p.Summary
+	return diag.Problems{p}
 }
 
 // readOnly reports directories that drover must write to, but that even root cannot.

@@ -15,9 +15,12 @@ const namedHosts = 3
 
 // findFaults sets Faults, and warns of them. Hosts with the same fault share a line.
 func (a *assessor) findFaults() {
-	var order []string
+	var order, noFelix []string
 	hosts := map[string][]string{}
 	for _, h := range a.Selection.Hosts {
+		if a.State.Probes[h.Name].Running.NoFelix {
+			noFelix = append(noFelix, h.Name)
+		}
 		for _, text := range a.faultsOf(h) {
 			if hosts[text] == nil {
 				order = append(order, text)
@@ -33,6 +36,9 @@ func (a *assessor) findFaults() {
 		a.Faults = append(a.Faults, listing.Short(on, namedHosts)+": "+text)
 	}
 	a.Warnings = append(a.Warnings, a.Faults...)
+	if len(noFelix) > 0 {
+		a.warnUnobserved(listing.Short(noFelix, namedHosts) + ": could not look whether Calico's rules and files are as they should be: no Felix that drover knows runs there")
+	}
 }
 
 // faultsOf returns the faults of a host that the inventory does not waive. Those of a host that has no kubelet yet
@@ -40,7 +46,7 @@ func (a *assessor) findFaults() {
 func (a *assessor) faultsOf(h inventory.Host) (faults []string) {
 	snap := a.State.Probes[h.Name]
 	found := snap.Running.Foreign
-	if len(found.DropIns)+len(found.Chains)+len(found.Obstacles) == 0 || !a.Selection.Targets[h.Name] || snap.Units[manifests.KubeletUnit].Load != "loaded" {
+	if !a.Selection.Targets[h.Name] || snap.Units[manifests.KubeletUnit].Load != "loaded" {
 		return nil
 	}
 	if _, waived := a.Cluster.Preflight.Waiver(interference.DropInCheck, h.Name); !waived {
@@ -52,12 +58,7 @@ func (a *assessor) faultsOf(h inventory.Host) (faults []string) {
 			faults = append(faults, diag.FixInline.Join(d.Summary()+runs, d.Fix()))
 		}
 	}
-	if _, waived := a.Cluster.Preflight.Waiver(interference.ForwardCheck, h.Name); !waived {
-		for _, c := range found.HarmfulChains(a.Cluster, h.Role, snap.Running.Calico.Tool()) {
-			faults = append(faults, diag.FixInline.Join(c.Summary(), c.Fix(a.Cluster)))
-		}
-	}
-	for _, f := range found.Faults(a.Cluster) {
+	for _, f := range append(found.ForwardFaults(a.Cluster, h.Role), found.Faults(a.Cluster)...) {
 		if _, waived := a.Cluster.Preflight.Waiver(f.Check, h.Name); !waived {
 			faults = append(faults, diag.FixInline.Join(f.Summary, f.Fix))
 		}

@@ -114,14 +114,15 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 					return err
 				},
 			}, w.Waiting)
+			if err == nil {
+				err = b.waitForAnswer(ctx, w, pod)
+			}
 			if err == nil && !b.NewCluster { // in a new cluster, the other pods are not running yet
-				if err = waitForAnswer(ctx, w, pod); err == nil {
-					err = checkRouting(ctx, w, h, forwarding)
-				}
+				err = checkRouting(ctx, w, h, forwarding)
 			}
 			if err != nil && ctx.Err() == nil { // collect the pod's events and logs before it is deleted
 				err = fmt.Errorf("%w\n%s", err, diagnostics.Pod(ctx, api, pod.GetNamespace(), pod.GetName()))
-				err = b.blameGateway(ctx, w, h, err)
+				err = b.findCause(ctx, w, h, err)
 			}
 			if err == nil && !b.NewCluster {
 				err = admit(ctx, w, h.Name)
@@ -143,14 +144,17 @@ func admit(ctx context.Context, w resource.Env, name string) error {
 	}, w.Waiting)
 }
 
-// blameGateway adds the likely cause and its fix to a test that got no answer, if the node is behind a gateway.
-func (b *builder) blameGateway(ctx context.Context, w resource.Env, h inventory.Host, failed error) error {
+// findCause adds the likely cause and its fix to a test that got no answer: a gateway, or the node's firewall.
+func (b *builder) findCause(ctx context.Context, w resource.Env, h inventory.Host, failed error) error {
 	shell, err := w.Host(h.Name)
 	if err != nil || !errors.Is(failed, connectivity.ErrNoAnswer) {
 		return failed
 	}
 	gateway, _ := diagnostics.FindGateway(ctx, shell, b.Cluster, h)
 	if gateway == nil {
+		if fault := firewallFault(ctx, w, b.Cluster, h); fault.Fix != "" {
+			return diag.WithFix(fmt.Errorf("%w\n%s: %s", failed, h.Name, fault.Summary), fault.Fix)
+		}
 		return failed
 	}
 	blocks, _ := w.Cluster.Blocks(ctx) // they are only an example
@@ -193,9 +197,10 @@ func finishVerification(ctx context.Context, api *kube.Client, pod *unstructured
 const answerLimit = 2 * time.Minute
 
 // waitForAnswer waits until a test pod responds to a TCP connection from a master, which tests routing between
-// nodes. A refused connection counts as a response. If a network policy could block the connection, the test is
+// nodes. It asks the pod's own address, which firewalld rejects while it lets a Service's pass.
+// A refused connection counts as a response. If a network policy could block the connection, the test is
 // skipped and the operator is notified.
-func waitForAnswer(ctx context.Context, w resource.Env, pod *unstructured.Unstructured) error {
+func (b *builder) waitForAnswer(ctx context.Context, w resource.Env, pod *unstructured.Unstructured) error {
 	if len(w.Cluster.Masters) == 0 {
 		return errors.New("no master is connected")
 	}
@@ -203,8 +208,10 @@ func waitForAnswer(ctx context.Context, w resource.Env, pod *unstructured.Unstru
 	err := wait.For(ctx, wait.Condition{
 		What: fmt.Sprintf("the pod %s to answer %s", pod.GetName(), from.Name), Limit: answerLimit, Every: time.Second,
 		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) (err error) {
-			if by, err = blockingNetworkPolicy(ctx, api); by != "" || err != nil {
-				return err
+			if !b.NewCluster {
+				if by, err = blockingNetworkPolicy(ctx, api); by != "" || err != nil {
+					return err
+				}
 			}
 			at, err := api.PodIP(ctx, pod.GetNamespace(), pod.GetName())
 			if err != nil {

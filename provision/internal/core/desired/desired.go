@@ -15,6 +15,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/versions"
+	"github.com/droverctl/drover/provision/internal/machine/hostservices"
 	"github.com/droverctl/drover/provision/internal/machine/ospackage"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/plan"
@@ -45,6 +46,9 @@ type builder struct {
 func newBuilder(in Inputs) *builder {
 	if in.Run == nil {
 		in.Run = func() string { return "" }
+	}
+	if in.HostServices == nil {
+		in.HostServices = func(string) hostservices.Found { return hostservices.Found{} }
 	}
 	return &builder{Inputs: in, rendered: renderings{}, versions: map[string]string{}, wants: map[string]plan.State{}}
 }
@@ -165,10 +169,7 @@ func (b *builder) base(h inventory.Host) (system, balancer []plan.ID, err error)
 		b.nodeReleases = artifact.NodeReleases(b.Cluster)
 	}
 	packages := b.packages(h)
-	b.forReleases = nil
-	if b.Cluster.Artifacts.FanOut {
-		b.forReleases = packages // hosts download from each other with curl, which is one of the packages
-	}
+	b.forReleases = packages // curl and tar are among them
 	if system, err = b.system(h, packages); err == nil {
 		balancer, err = b.balancer(h, packages)
 	}
@@ -252,7 +253,7 @@ func (b *builder) balancer(h inventory.Host, needs []plan.ID) ([]plan.ID, error)
 	if b.Cluster.API.Endpoint != "" {
 		return nil, nil
 	}
-	balancer := manifests.LoadBalancer{Masters: b.Kept.Backends(b.Cluster)}
+	balancer := manifests.LoadBalancer{Masters: b.Kept.Backends(b.Cluster), RestrictOOMScore: b.service(h, nil).RestrictOOMScore}
 	files, err := b.rendered.all(balancer, balancer.Files)
 	if err != nil {
 		return nil, err
@@ -337,8 +338,8 @@ func (b *builder) shortLifetime() time.Duration {
 }
 
 // service returns the extra flags of a program from the inventory.
-func (b *builder) service(args inventory.Args) manifests.Service {
-	s := manifests.Service{RestrictOOMScore: b.Cluster.Containerd.RestrictOOMScoreAdj}
+func (b *builder) service(h inventory.Host, args inventory.Args) manifests.Service {
+	s := manifests.Service{RestrictOOMScore: b.Cluster.ContainerdOf(h).RestrictOOMScoreAdj}
 	for name, values := range args {
 		if s.ExtraArgs == nil {
 			s.ExtraArgs = map[string]string{}

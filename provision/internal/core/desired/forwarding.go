@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/checks/connectivity"
@@ -19,6 +20,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/machine/interference"
+	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
 )
@@ -87,9 +89,29 @@ func (f forwardingTest) once(ctx context.Context, w resource.Env, h inventory.Ho
 	if by, err := blockingNetworkPolicy(ctx, api); err != nil || by != "" {
 		return fmt.Sprintf("%s, and the policy %s may block them", failed, by), err
 	}
+	if fault := firewallFault(ctx, w, f.cluster, h); fault.Fix != "" {
+		return "", diag.WithFix(fmt.Errorf("%s: %s", failed, fault.Summary), fault.Fix)
+	}
 	return "", fmt.Errorf("%s. Most likely a forward chain of its firewall drops them: look at `iptables -S FORWARD` and `nft list chains` on %s, "+
 		"accept traffic from and to %s there, and run drover again. If only a firewall between the hosts blocks this test, waive %q for %[2]s",
 		failed, h.Name, f.cluster.PodCIDR, interference.ForwardCheck)
+}
+
+// firewallFault looks at the firewall of a host that forwards nothing. It returns the zero value if it sees no cause.
+func firewallFault(ctx context.Context, w resource.Env, c *inventory.Cluster, h inventory.Host) (none interference.Fault) {
+	shell, err := w.Host(h.Name)
+	if err != nil {
+		return none
+	}
+	snap, _ := probe.Probe(ctx, shell, probe.Scope{Units: []string{manifests.KubeProxyUnit}, PodNetwork: c.PodCIDR}) // empty if it fails
+	found := snap.Running.Foreign
+	if faults := found.ForwardFaults(c, h.Role); len(faults) > 0 {
+		return faults[0]
+	}
+	if found.Manager == "" {
+		return none
+	}
+	return interference.Fault{Summary: string(found.Manager) + " runs there, and may not forward pods' traffic", Fix: "unless that is done, " + found.Manager.AllowPods(c)}
 }
 
 // gatewayConnections is how many connections in a row must pass a gateway. kube-proxy picks a pod at random for each, so

@@ -9,6 +9,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
+	"github.com/droverctl/drover/provision/internal/machine/hostservices"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
 )
 
@@ -52,6 +53,8 @@ type Inputs struct {
 	// Machine returns a host's CPU cores and memory in bytes, or 0 if they are unknown. If it is nil, kubelets
 	// reserve nothing.
 	Machine func(name string) (cores int, memory int64)
+	// HostServices returns the services of a host's own system. If it is nil, hosts have none.
+	HostServices func(name string) hostservices.Found
 	// Run returns the ID of the current run, which is written to hosts. It may be nil, and returns
 	// "" until the run has an ID.
 	Run func() string

@@ -29,7 +29,7 @@ import (
 // containerd adds the files, binaries and systemd unit of a host's container runtime, and returns the unit's ID. A
 // change to one of a unit's Inputs restarts the unit; its Needs only have to be done first.
 func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error) {
-	c := manifests.Containerd{Service: b.service(nil), SandboxImage: artifact.PauseImage(b.Cluster), CgroupDriver: b.cgroupDriver()}
+	c := manifests.Containerd{Service: b.service(h, nil), SandboxImage: artifact.PauseImage(b.Cluster), CgroupDriver: b.cgroupDriver(h)}
 	if c.Proxy = b.Cluster.Containerd.Proxy; c.Proxy != "" {
 		c.NoProxy = "localhost,127.0.0.1"
 		if own, _, _ := strings.Cut(b.Cluster.Artifacts.Registry, ":"); own != "" {
@@ -84,8 +84,8 @@ func (b *builder) containerdFiles(c manifests.Containerd) ([]rendering, error) {
 	return files, err
 }
 
-func (b *builder) cgroupDriver() manifests.CgroupDriver {
-	if b.Cluster.Containerd.SystemdCgroup {
+func (b *builder) cgroupDriver(h inventory.Host) manifests.CgroupDriver {
+	if b.Cluster.ContainerdOf(h).SystemdCgroup {
 		return manifests.CgroupDriver("systemd")
 	}
 	return manifests.CgroupDriver("cgroupfs")
@@ -109,7 +109,8 @@ const minUptime = 5 * time.Second
 func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	kubelet := manifests.Kubelet{
 		Service: b.serviceOf(h, "kubelet", h.Kubelet.ExtraArgs), ClusterDNS: b.Cluster.DNSAddress(),
-		CgroupDriver: b.cgroupDriver(), MaxPods: h.Kubelet.MaxPods, Config: b.configOf(h, "kubelet", h.Kubelet.Config),
+		CgroupDriver: b.cgroupDriver(h), MaxPods: h.Kubelet.MaxPods, Config: b.configOf(h, "kubelet", h.Kubelet.Config),
+		ResolvConf: b.HostServices(h.Name).ResolvConf,
 	}
 	reserved, err := b.reserved(h)
 	if err != nil {
@@ -127,6 +128,15 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 		return err
 	}
 	files := []rendering{{File: unit}, settings}
+	logind, err := b.logind(h, kubelet.ShutdownDelay())
+	if err != nil {
+		return err
+	}
+	network, err := b.networkServices(h)
+	if err != nil {
+		return err
+	}
+	needs = slices.Concat(needs, logind, network)
 	ca := b.sharedItem(h, pki.CANamed(pki.ClusterCA).Cert)
 	if b.Cluster.API.Endpoint != "" && h.Role == inventory.RoleNode {
 		b.clusterCA(h) // without an API endpoint, balancer has already added the CA certificate
@@ -176,7 +186,7 @@ func (b *builder) reserved(h inventory.Host) (map[string]string, error) {
 func (b *builder) kubeProxy(h inventory.Host, needs []plan.ID) error {
 	proxy := manifests.KubeProxy{
 		Service: b.serviceOf(h, "kube-proxy", b.Cluster.KubeProxy.ExtraArgs), PodCIDR: b.Cluster.PodCIDR,
-		Config: b.configOf(h, "kube-proxy", b.Cluster.KubeProxy.Config),
+		Config: b.configOf(h, "kube-proxy", b.Cluster.KubeProxyOf(h).Config),
 	}
 	settings, err := b.rendered.one(proxy, proxy.Settings)
 	if err != nil {

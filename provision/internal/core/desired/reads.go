@@ -45,9 +45,9 @@ func BalancerReads(c *inventory.Cluster) probe.Scope {
 	return unitReads(manifests.HAProxyUnit).And(probe.Scope{Paths: paths})
 }
 
-// systemReads is for the packages, the kernel, Puppet, and drover's own records.
+// systemReads is for the packages, the kernel, the system's services, Puppet, and drover's own records.
 func systemReads(c *inventory.Cluster) (probe.Scope, error) {
-	s := probe.Scope{Paths: []string{membership.Path, identity.RecoveryPath, resource.FactPath}}
+	s := probe.Scope{Paths: append(manifests.HostServicePaths(), membership.Path, identity.RecoveryPath, resource.FactPath)}
 	if c.Packages.Install {
 		s.Commands = ospackage.Commands(ospackage.Of(c))
 	}

@@ -85,7 +85,7 @@ func (b *builder) serviceOf(h inventory.Host, program string, args inventory.Arg
 	if version := b.otherMinor(h, program); version != "" {
 		args = args.For(program, version)
 	}
-	return b.service(args)
+	return b.service(h, args)
 }
 
 // configOf is like serviceOf, for the settings of a program's configuration file.

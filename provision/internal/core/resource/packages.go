@@ -49,7 +49,7 @@ func (p Packages) Observe(_ context.Context, seen Observation) (plan.State, erro
 	have := plan.State{}
 	for _, k := range p.Packages {
 		have[k.Name] = "missing"
-		if snap.Commands[k.Command] {
+		if k.Installed(snap.Commands) {
 			have[k.Name] = "installed"
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -63,22 +64,33 @@ func rulesScope() probe.Scope { return probe.Scope{Units: []string{manifests.Kub
 // CalicoRulesID returns the ID of the step that brings Calico's rules back on a host.
 func CalicoRulesID(hostname string) plan.ID { return plan.NewID(hostname, "rules", "calico") }
 
-// WithCalicoRules returns the set with a step for each of its hosts on which Calico's rules are missing. Other hosts
-// get none, so that the plan of a cluster that is well does not grow.
+// WithCalicoRules returns the set with a step for each of its hosts on which Calico's rules are missing, or in legacy
+// iptables. Other hosts get none, so that the plan of a cluster that is well does not grow.
 func (s Set) WithCalicoRules(probes map[string]probe.Snapshot) Set {
-	missing := map[plan.ID]bool{}
+	wrong := map[plan.ID]probe.Running{}
 	for name, snap := range probes {
-		if snap.Running.Calico == probe.RulesMissing {
-			missing[UnitID(name, manifests.KubeProxyUnit)] = true
+		if snap.Running.Calico == probe.RulesMissing || snap.Running.Legacy != "" {
+			wrong[UnitID(name, manifests.KubeProxyUnit)] = snap.Running
 		}
 	}
-	if len(missing) == 0 {
+	if len(wrong) == 0 {
 		return s
+	}
+	var pins []plan.ID // the DaemonSet that pins Felix, if this run may change it
+	for _, r := range s.Resources {
+		if o, ok := r.(Object); ok && !o.Leave && o.Object.GetKind() == "DaemonSet" && o.Object.GetName() == "calico-node" {
+			pins = []plan.ID{ObjectID(o.Object)}
+		}
 	}
 	var steps []Resource
 	for _, item := range s.Items {
-		if missing[item.ID] { // Felix needs the API, and may reach it through kube-proxy's rules
+		switch found := wrong[item.ID]; {
+		case found.Calico == probe.RulesMissing: // Felix needs the API, and may reach it through kube-proxy's rules
 			steps = append(steps, calicoRules(item.ID.Host(), append([]plan.ID{item.ID}, item.Needs...)))
+		case found.Legacy == probe.LegacyStale, found.Legacy != "" && pins != nil:
+			packages := slices.DeleteFunc(slices.Clone(item.Needs), func(id plan.ID) bool { return id != PackagesID(id.Host()) })
+			rollout := felixLimit + time.Duration(len(probes))*time.Minute // one host after another
+			steps = append(steps, legacyRules(probes[item.ID.Host()], append(packages, pins...), rollout))
 		}
 	}
 	return s.With(steps...)

@@ -43,6 +43,10 @@ func nodeEnv() []variable {
 		// BGP must use the address that the inventory and the BIG-IPs have; "first-found" may
 		// choose another one on hosts with several interfaces.
 		{name: "IP_AUTODETECTION_METHOD", value: "kubernetes-internal-ip"},
+		// Left to itself, Felix takes legacy iptables on a host that lacks the program iptables, and from 3.32 on its
+		// own nftables mode. When it changes its mind, the former rules stay and drop the traffic of new pods.
+		{name: "FELIX_IPTABLESBACKEND", value: "NFT"},
+		{name: "FELIX_NFTABLESMODE", value: "Disabled"},
 	}
 }
 

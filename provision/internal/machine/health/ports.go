@@ -44,7 +44,7 @@ func page(c *inventory.Cluster, h inventory.Host, unit string) string {
 		return url("http", flag(k.ExtraArgs, "healthz-bind-address", cmp.Or[any](k.Config["healthzBindAddress"], loopback)),
 			flag(k.ExtraArgs, "healthz-port", cmp.Or[any](k.Config["healthzPort"], manifests.KubeletHealthPort)), "/healthz")
 	case manifests.KubeProxyUnit: // its /healthz also fails while the Node is being deleted
-		at, _ := c.KubeProxy.Config["healthzBindAddress"].(string)
+		at, _ := c.KubeProxyOf(h).Config["healthzBindAddress"].(string)
 		if address, port, err := net.SplitHostPort(at); err == nil {
 			return url("http", address, port, "/livez")
 		}

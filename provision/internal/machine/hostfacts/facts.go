@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/droverctl/drover/provision/internal/machine/hostservices"
 	"github.com/droverctl/drover/provision/internal/machine/interference"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
@@ -37,6 +38,22 @@ type Facts struct {
 
 	// SELinux reports whether SELinux is enforcing.
 	SELinux bool `json:"selinux_enforcing,omitempty"`
+	// FIPS reports whether the kernel is in FIPS mode.
+	FIPS bool `json:"fips_mode,omitempty"`
+	// Glibc is the version of the C library, such as "2.36". It is empty if that is not known, or not GNU's.
+	Glibc string `json:"glibc,omitempty"`
+	// NoLocalhost means that /etc/hosts has no line that gives localhost an IPv4 address.
+	NoLocalhost bool `json:"no_localhost,omitempty"`
+	// NoExec lists the directories for programs in which none can run.
+	NoExec []string `json:"noexec,omitempty"`
+	// MissingBase lists the programs of ospackage.Base that the host lacks.
+	MissingBase []string `json:"missing_programs,omitempty"`
+	// StrictLinks lists the links with strict reverse path filtering.
+	StrictLinks []string `json:"strict_rp_filter,omitempty"`
+	// Services are those of the host's own system. With a ResolvConf there, Nameservers are from that file.
+	Services hostservices.Found `json:"-"`
+	// Firewall has the settings of Foreign.Manager.
+	Firewall Firewall `json:"-"`
 
 	// Puppet is the path of the puppet program, if it is installed.
 	Puppet string `json:"puppet,omitempty"`
@@ -56,7 +73,9 @@ type Facts struct {
 	Commands     map[string]bool   `json:"commands"`        // whether each requested program is installed
 	MissingFiles []string          `json:"lacks,omitempty"` // required files (Scope.Files) that are missing
 	Features     map[string]Answer `json:"kernel_features"`
-	Cgroup       int               `json:"cgroup_version"`
+	// Blocked has, by module, the file that keeps it from being loaded.
+	Blocked map[string]string `json:"blocked_modules,omitempty"`
+	Cgroup  int               `json:"cgroup_version"`
 
 	Units []Unit `json:"units"` // those of Scope.Units that exist
 	// SystemdError is why the units could not be listed.
@@ -138,6 +157,7 @@ const (
 	Yes     Answer = "yes"
 	No      Answer = "no"
 	Unknown Answer = "unknown"
+	Removed Answer = "removed" // not loaded, and the running kernel has no modules on the disk
 )
 
 // Features of the kernel.
@@ -147,6 +167,16 @@ const (
 	NFTables  = "nf_tables"
 	IPForward = "ip_forward" // whether it can be set
 )
+
+// Modules returns the kernel modules that a host needs: for containerd, for kube-proxy's nftables, and for Calico's
+// links, iptables rules and sets.
+func Modules() []string {
+	return []string{
+		Overlay, Conntrack, NFTables, "nft_chain_nat", "nft_ct", "nft_fib_ipv4", "nft_masq", "nft_nat", "nft_numgen", "nft_reject_ipv4",
+		"veth", "nft_compat", "ip_set", "ip_set_hash_net", "ipt_rpfilter", "xt_MASQUERADE", "xt_addrtype", "xt_comment", "xt_conntrack",
+		"xt_mark", "xt_multiport", "xt_set",
+	}
+}
 
 // Unit is the state of an installed systemd unit.
 type Unit struct {

@@ -108,7 +108,21 @@ func (p *parser) section(name, body string) (err error) {
 		p.MissingFiles = strings.Fields(body)
 	case "features":
 		for k, v := range host.Pairs(body) {
-			p.Features[k] = Answer(v)
+			if module, blocked := strings.CutPrefix(k, "blocked:"); !blocked {
+				p.Features[k] = Answer(v)
+			} else if p.Blocked == nil {
+				p.Blocked = map[string]string{module: v}
+			} else {
+				p.Blocked[module] = v
+			}
+		}
+	case "needs":
+		for line := range strings.Lines(body) {
+			p.need(line)
+		}
+	case "firewall":
+		for line := range strings.Lines(body) {
+			p.Firewall.add(line)
 		}
 	case "cgroup":
 		p.Cgroup, _ = strconv.Atoi(strings.TrimSpace(body)) // 0 (unknown) if no cgroup file system is mounted
@@ -177,7 +191,27 @@ func (p *parser) machine(kv map[string]string) (err error) {
 	return nil
 }
 
-// resolv reads /etc/resolv.conf.
+// need reads a line of needs.sh.
+func (p *parser) need(line string) {
+	switch kind, value, _ := strings.Cut(strings.TrimSpace(line), " "); kind {
+	case "glibc":
+		p.Glibc = value
+	case "fips":
+		p.FIPS = true
+	case "no-localhost":
+		p.NoLocalhost = true
+	case "missing":
+		p.MissingBase = append(p.MissingBase, value)
+	case "noexec":
+		p.NoExec = append(p.NoExec, value)
+	case "strict":
+		p.StrictLinks = append(p.StrictLinks, value)
+	default:
+		p.Services.Add(line)
+	}
+}
+
+// resolv reads the resolv.conf that pods get.
 func (p *parser) resolv(body string) {
 	for line := range strings.Lines(body) {
 		if words := strings.Fields(line); len(words) > 1 && words[0] == "nameserver" {

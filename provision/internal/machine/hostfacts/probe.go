@@ -3,12 +3,15 @@ package hostfacts
 import (
 	"context"
 	_ "embed"
+	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/machine/hostservices"
 	"github.com/droverctl/drover/provision/internal/machine/interference"
 	"github.com/droverctl/drover/provision/internal/machine/listener"
+	"github.com/droverctl/drover/provision/internal/machine/ospackage"
 	"github.com/droverctl/drover/provision/internal/pki"
 )
 
@@ -16,6 +19,9 @@ import (
 
 //go:embed survey.sh
 var script host.Code
+
+//go:embed needs.sh
+var needsScript host.Code
 
 //go:embed listeners.sh
 var listenersScript host.Code
@@ -29,10 +35,11 @@ const marker = "@@drover-survey@@ "
 
 // Scope lists what to check in addition to the standard facts.
 type Scope struct {
-	Commands []string // programs to find
-	Units    []string // systemd units to query
-	Names    []string // DNS names to resolve
-	Files    []string // files that must exist
+	Commands   []string // programs to find
+	Units      []string // systemd units to query
+	Names      []string // DNS names to resolve
+	Files      []string // files that must exist
+	PodNetwork netip.Prefix
 }
 
 // Script returns the survey script for the scope.
@@ -43,9 +50,10 @@ func (s Scope) script(nested host.Code) host.Code {
 	list := func(words []string) string { return strings.Join(words, " ") }
 	return host.Header("survey", [][2]string{
 		{"commands", list(s.Commands)}, {"units", list(s.Units)}, {"names", list(s.Names)}, {"files", list(s.Files)},
+		{"base", list(ospackage.Base())}, {"modules", list(Modules())}, {"pods", s.PodNetwork.String()},
 		{"authorities", list(authorities())}, {"marker", marker}, {"root", ""}, interference.Watched(), {"nested", string(nested)},
 	}...) + host.RunNested() + ListenersScript() + interference.OursScript() + interference.DropInsScript() + interference.FirewallScript() +
-		sudoScript + storageScript + systemScript + script
+		hostservices.Script() + needsScript + firewallScript + sudoScript + storageScript + systemScript + script
 }
 
 // authorities returns the paths of the cluster's CA certificates.

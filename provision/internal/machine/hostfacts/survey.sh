@@ -20,7 +20,9 @@ if command -v ip >/dev/null 2>&1; then
   section networkend
 fi
 
-section resolv; cat /etc/resolv.conf 2>/dev/null
+section resolv
+behind_stub || resolv=/etc/resolv.conf
+cat "$resolv" 2>/dev/null
 
 # All at once: each may take its time to fail.
 section resolves
@@ -36,23 +38,9 @@ storage
 section commands
 for c in $commands; do if command -v "$c" >/dev/null 2>&1; then echo "$c"; fi; done
 
-section features
-# A module is there when it is loaded, built in, or lies about to be loaded. Where
-# none of that can be seen, as in a container, it is not known.
-modules=/lib/modules/$(uname -r)
-module() {
-  if [ -d "/sys/module/$1" ]; then echo "$1=yes"; return; fi
-  if [ ! -r "$modules/modules.dep" ] || [ ! -r "$modules/modules.builtin" ]; then echo "$1=$2"; return; fi
-  while IFS= read -r l; do case $l in */"$1".ko | */"$1".ko:* | */"$1".ko.*) echo "$1=yes"; return ;; esac; done <"$modules/modules.builtin"
-  while IFS= read -r l; do case ${l%%:*} in */"$1".ko | */"$1".ko.*) echo "$1=yes"; return ;; esac; done <"$modules/modules.dep"
-  echo "$1=no"
-}
-overlay=
-while read -r a b; do case "$a $b" in 'nodev overlay') overlay=yes ;; esac; done </proc/filesystems
-if [ -n "$overlay" ]; then echo overlay=yes; else module overlay no; fi
-if [ -e /proc/sys/net/netfilter/nf_conntrack_max ]; then echo nf_conntrack=yes; else module nf_conntrack unknown; fi
-module nf_tables unknown
-if [ -w /proc/sys/net/ipv4/ip_forward ]; then echo ip_forward=yes; else echo ip_forward=no; fi
+section features; features
+
+section needs; (needs) </dev/null 2>/dev/null
 
 section ours
 for u in $units; do if ours "$u"; then echo "$u"; fi; done
@@ -62,6 +50,8 @@ section units
 systemctl show --property=Id,LoadState,ActiveState,UnitFileState,FragmentPath -- $units || echo "Silent=systemd does not tell of its units: $(systemctl show --property=Version 2>&1 >/dev/null)"
 
 section foreign; (drop_ins; find_tools; drops) </dev/null 2>/dev/null
+
+section firewall; (firewall) </dev/null 2>/dev/null
 
 section flushes
 for f in /etc/nftables.conf /etc/sysconfig/nftables.conf; do

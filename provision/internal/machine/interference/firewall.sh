@@ -1,5 +1,6 @@
 has() { command -v "$1" >/dev/null; }
 ask() { timeout 5 "$@" 2>/dev/null; }
+is_set() { [ -f "$root$1" ] && grep -qiE "^$2=\"?$3" "$root$1"; } # FILE NAME VALUE
 
 # find_tools finds the programs that show the host's rules. $nft is set if nft is installed. $xt lists the variants of
 # iptables that show what nft does not. $blind is set if the kernel may hold rules that no program shows.
@@ -29,6 +30,12 @@ accepts() (
     IFS='
 '
     for r in $rules; do
+      # firewalld accepts these as it comes. None of them lets a client reach a pod's own address.
+      [ "$table" = firewalld ] && case $r in
+        *'ct status dnat'* | *"ip saddr $pods "* | *'iifname "cali'*) continue ;;
+        *'oifname "cali'*) ;;
+        *'oifname "'*'" accept') continue ;;
+      esac
       case $r in
         *'flags dormant'* | *cali-fhfw-* | *cali-from-hep-forward-*) exit 0 ;;
         *' hook '* | -P* | *icmp* | *'ip6 '* | *0x00010000* | *0x10000/*) continue ;;
@@ -54,17 +61,32 @@ accepts() (
   exit 1
 )
 
-# drops prints the IPv4 forward chains whose policy is drop and that accept nothing of the cluster's. `nft list
-# chains` reads no rules and no sets; `nft list tables` reads all of them in nft 1.0.6.
+# drops prints the tool that manages the firewall, and the IPv4 forward chains that drop or reject what they do not
+# accept, and accept nothing of the cluster's. `nft list chains` reads no rules and no sets; `nft list tables` reads all
+# of them in nft 1.0.6.
 drops() {
-  [ "$nft" ] && ask nft list chains | grep -E -B1 '^table |hook forward .*policy drop' | while read -r a b c _; do
+  if is_set /etc/ufw/ufw.conf ENABLED yes && has ufw; then
+    echo 'manager ufw'
+    is_set /etc/default/ufw DEFAULT_FORWARD_POLICY reject && echo strict
+  fi
+  [ "$nft" ] && ask nft list chains | grep -E -B1 '^table |hook forward ' | while read -r a b c rest; do
     case $a in
       table) family=$b table=$c ;;
       chain) chain=$b ;;
-      type) case $family in ip | inet) accepts "$chain" nft -t list chain "$family" "$table" || printf '%s\n' "drops nft $family $table $chain" ;; esac ;;
+      type)
+        case "$family $table $rest" in
+          'inet firewalld forward '*) echo 'manager firewalld'; is_set /etc/firewalld/firewalld.conf StrictForwardPorts '(yes|true)' && echo strict ;;
+          'ip '*' forward '*'policy drop'* | 'inet '*' forward '*'policy drop'*) ;;
+          *) continue ;;
+        esac
+        accepts "$chain" nft -t list chain "$family" "$table" || printf '%s\n' "drops nft $family $table $chain" ;;
     esac
   done
   for x in $xt; do
-    case $(ask "$x" -w 2 -S FORWARD) in '-P FORWARD DROP'*) accepts FORWARD "$x" -w 2 -S || echo "drops $x ip filter FORWARD" ;; esac
+    case "$x $(ask "$x" -w 2 -S FORWARD)" in
+      # Calico's rules there are about to go. Only a rule for the pods' network is sure to take their place.
+      'iptables-legacy -P FORWARD DROP'*cali-FORWARD*) ask "$x" -w 2 -S | grep -qe "-d $pods .*-j ACCEPT" ;;
+      *' -P FORWARD DROP'*) accepts FORWARD "$x" -w 2 -S ;;
+    esac || echo "drops $x ip filter FORWARD"
   done
 }

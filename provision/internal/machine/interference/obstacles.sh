@@ -60,7 +60,7 @@ hidden() {
 # stands still while a machine is suspended.
 cni_files() {
   for f in /etc/cni/net.d/10-calico.conflist /etc/cni/net.d/calico-kubeconfig /opt/cni/bin/calico /opt/cni/bin/calico-ipam /var/lib/calico/nodename; do
-    [ -e "$root$f" ] || { felix >/dev/null && echo "obstacle cni $f"; break; }
+    [ -e "$root$f" ] || { if felix >/dev/null; then echo "obstacle cni $f"; else no_felix; fi; break; }
   done
   f=/etc/cni/net.d/calico-kubeconfig
   [ -z "$(find "$root$f" -mmin +1440 2>/dev/null)" ] || ! felix >/dev/null || echo "obstacle token $f"

@@ -19,6 +19,11 @@ const (
 type Settings struct {
 	DropIns []DropIn `json:"drop_ins,omitempty"`
 	Chains  []Chain  `json:"dropping_chains,omitempty"`
+	// Manager is the tool that manages the firewall, or "".
+	Manager Manager `json:"firewall,omitempty"`
+	// Strict means that it rejects more than it does by default: firewalld what kube-proxy has translated, ufw what
+	// Calico would accept.
+	Strict bool `json:"-"`
 	// Obstacles are the lines of ObstaclesScript. Faults tells which of them harm.
 	Obstacles []string `json:"-"`
 }
@@ -29,7 +34,7 @@ type DropIn struct {
 	Path string `json:"path"`
 }
 
-// Chain is a forward chain of the firewall whose policy is drop, and that has no rule for the cluster's traffic.
+// Chain is a forward chain of the firewall that drops what it does not accept, and that has no rule for the cluster's traffic.
 type Chain struct {
 	Tool   string `json:"tool"` // the program that shows it: "nft", "iptables-nft" or "iptables-legacy"
 	Family string `json:"family"`
@@ -46,9 +51,13 @@ func (s *Settings) Add(line string) {
 		}
 	case "obstacle":
 		s.Obstacles = append(s.Obstacles, strings.Clone(rest))
+	case "manager":
+		s.Manager = Manager(strings.Clone(rest))
+	case "strict":
+		s.Strict = true
 	case "drops":
 		if w := strings.Fields(strings.Clone(rest)); len(w) == 4 {
-			s.Chains = append(s.Chains, Chain{w[0], w[1], w[2], w[3]})
+			s.Chains = append(s.Chains, Chain{Tool: w[0], Family: w[1], Table: w[2], Name: w[3]})
 		}
 	}
 }
@@ -82,23 +91,39 @@ func (d DropIn) Summary() string {
 // Fix says what to do. It does not advise a daemon-reload: without one, `drover apply` sees that the unit has changed.
 func (d DropIn) Fix() string { return "remove it or its ExecStart lines, then run `drover apply`" }
 
-// HarmfulChains returns the chains that drop traffic of the cluster on a host of that role. calico is the Chain.Tool
-// that shows Calico's rules there, or "" if that is not known.
-func (s Settings) HarmfulChains(c *inventory.Cluster, role inventory.Role, calico string) []Chain {
-	return slices.DeleteFunc(slices.Clone(s.Chains), func(ch Chain) bool { return !ch.drops(c, role, calico) })
+// ForwardFaults returns how the firewall stops traffic of the cluster on a host of that role.
+func (s Settings) ForwardFaults(c *inventory.Cluster, role inventory.Role) (all []Fault) {
+	if s.Strict && s.Manager == Firewalld {
+		all = append(all, Fault{ForwardCheck, "firewalld has StrictForwardPorts=yes, so it rejects all requests for Service addresses",
+			"no zone or policy lets them pass: run `sed -i 's/^StrictForwardPorts=.*/StrictForwardPorts=no/' /etc/firewalld/firewalld.conf && firewall-cmd --reload`"})
+	}
+	for _, ch := range s.Chains {
+		switch ofUFW := s.Manager == UFW && ch.ofIPTables(); {
+		case ch.Table == string(Firewalld):
+			all = append(all, Fault{ForwardCheck, "firewalld rejects what other hosts and clients send to pods' addresses", Firewalld.AllowPods(c)})
+		case ofUFW && (s.Strict || ch.drops(c, role)):
+			all = append(all, Fault{ForwardCheck, "ufw denies routed traffic, so requests through this host to pods fail", UFW.AllowPods(c)})
+		case ch.drops(c, role):
+			all = append(all, Fault{ForwardCheck, ch.summary(), ch.fix(c)})
+		}
+	}
+	return all
 }
 
 // drops reports whether the chain's policy meets traffic of the cluster. A packet must pass every forward chain.
-// In iptables' FORWARD, Calico accepts the traffic of the host's own pods. What is left are requests for a Service
+// In FORWARD of iptables-nft, Calico accepts the traffic of the host's own pods. What is left are requests for a Service
 // whose pod is on another node. Masters announce no Service addresses, and kube-proxy accepts those requests in that
 // chain unless its mode is nftables.
-func (ch Chain) drops(c *inventory.Cluster, role inventory.Role, calico string) bool {
-	if !ch.ofIPTables() || calico != "" && calico != ch.Tool {
+func (ch Chain) drops(c *inventory.Cluster, role inventory.Role) bool {
+	if !ch.ofIPTables() || ch.IsLegacy() {
 		return true
 	}
 	mode := c.KubeProxy.Config["mode"]
 	return role == inventory.RoleNode && (mode == nil || mode == "nftables")
 }
+
+// IsLegacy reports whether the chain is one of legacy iptables.
+func (ch Chain) IsLegacy() bool { return ch.Tool == "iptables-legacy" }
 
 func (ch Chain) ofIPTables() bool {
 	return ch.Family == "ip" && ch.Table == "filter" && ch.Name == "FORWARD"
@@ -107,22 +132,17 @@ func (ch Chain) ofIPTables() bool {
 // String returns the chain's name as nft takes it.
 func (ch Chain) String() string { return ch.Family + " " + ch.Table + " " + ch.Name }
 
-// Summary says what is wrong.
-func (ch Chain) Summary() string {
+func (ch Chain) summary() string {
 	if ch.ofIPTables() {
 		return "the iptables chain FORWARD has the policy DROP, so requests through this host to pods fail"
 	}
 	return fmt.Sprintf("the nftables chain %s has the policy drop, so pods' traffic fails", ch)
 }
 
-// Fix says what to do.
-func (ch Chain) Fix(c *inventory.Cluster) string {
-	open := fmt.Sprintf("nft chain %s '{ policy accept; }'", ch)
-	switch {
-	case ch.Tool != "nft":
-		open = ch.Tool + " -P FORWARD ACCEPT"
-	case ch.ofIPTables():
-		open = "iptables-nft -P FORWARD ACCEPT"
+func (ch Chain) fix(c *inventory.Cluster) string {
+	open := fmt.Sprintf("nft add rule %[1]s ip saddr %[2]s accept && nft add rule %[1]s ip daddr %[2]s accept", ch, c.PodCIDR)
+	if ch.ofIPTables() {
+		open = fmt.Sprintf("iptables-%[1]s -A FORWARD -s %[2]s -j ACCEPT && iptables-%[1]s -A FORWARD -d %[2]s -j ACCEPT", strings.TrimPrefix(ch.Tool, "iptables-"), c.PodCIDR)
 	}
-	return fmt.Sprintf("accept traffic from and to %s in it, or run `%s`", c.PodCIDR, open)
+	return fmt.Sprintf("accept traffic from and to %s in it, also in the rules that a boot loads: run `%s`", c.PodCIDR, open)
 }

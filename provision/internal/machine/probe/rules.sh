@@ -26,10 +26,20 @@ proxy_rules() {
   case $out in *'jump services'* | *KUBE-SERVICES*) echo "proxy $tool" ;; *) settled "$proxy" && echo 'proxy missing' ;; esac
 }
 calico_rules() {
+  shown_by='' legacy=''
   for x in ${nft:+nft} $xt; do
     if [ "$x" = nft ]; then look nft -t list chain ip filter FORWARD; else look "$x" -w 2 -S FORWARD; fi || { blind=yes; continue; }
-    case $out in *cali-*) echo "calico $x"; return ;; esac
+    case $out in *cali-*) shown_by=${shown_by:-$x}; [ "$x" = iptables-legacy ] && legacy=yes ;; esac
   done
+  # Without iptables, Felix has chosen the legacy tables unless it was pinned. Only it loads their table raw.
+  [ "$blind" ] && ! has iptables && grep -qsx raw "$root/proc/net/ip_tables_names" && felix >/dev/null && legacy=yes
+  if [ "$legacy" ]; then
+    case $shown_by in *nft) pinned_felix >/dev/null ;; *) false ;; esac && echo 'legacy stale' || echo 'legacy in use'
+  fi
+  [ "$shown_by" ] && echo "calico $shown_by" && return
   [ "$nft" ] && { look nft -t list chain ip calico filter-FORWARD && [ -z "$out" ] || return; }
-  [ -z "$blind" ] && pid=$(felix) && settled "$pid" && echo 'calico missing'
+  if pid=$(felix); then [ -z "$blind" ] && settled "$pid" && echo 'calico missing'; else no_felix; fi
 }
+
+# no_felix says so on a host where Calico has had time to start.
+no_felix() { [ "$proxy" ] && settled "$proxy" && echo no-felix; }

@@ -9,6 +9,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/machine/health"
 	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
+	"github.com/droverctl/drover/provision/internal/machine/hostservices"
 	"github.com/droverctl/drover/provision/internal/machine/interference"
 )
 
@@ -22,6 +23,12 @@ type Running struct {
 	Foreign interference.Settings
 	// Proxy and Calico tell of the rules of kube-proxy and of Calico.
 	Proxy, Calico Rules
+	// Legacy tells of Calico's rules in legacy iptables.
+	Legacy Legacy
+	// NoFelix means that something of Calico's is absent, and that no known Felix runs to tell whether it should be there.
+	NoFelix bool
+	// Services are those of the host's own system.
+	Services hostservices.Found
 	// Frozen lists the active units whose main process a signal has stopped.
 	Frozen []string
 	// Answers has, by unit, what those said that are not well. The probe does not ask them; `drover status` does.
@@ -37,6 +44,15 @@ type Rules string
 
 // RulesMissing means that the program has run for a minute or more, and its rules are not there.
 const RulesMissing Rules = "missing"
+
+// Legacy tells of Calico's rules in legacy iptables. It is empty if there are none.
+type Legacy string
+
+// The states of such rules.
+const (
+	LegacyInUse Legacy = "in use" // Felix may still write them
+	LegacyStale Legacy = "stale"  // Felix writes to nftables. They drop the traffic of each pod that has started since.
+)
 
 // Tool returns the program that shows the rules, or "" if they were not seen.
 func (r Rules) Tool() string {
@@ -60,7 +76,7 @@ func FindFelix() host.Code { return felixScript }
 
 // running returns the code of the section "running", and its variables. It needs $shown from the section "units".
 func (s Scope) running() (host.Code, [][2]string) {
-	code := interference.DropInsScript() + runningScript
+	code := interference.DropInsScript() + hostservices.Script() + runningScript
 	firewall, pods := slices.Contains(s.Units, manifests.KubeProxyUnit), ""
 	if firewall {
 		code += interference.FirewallScript() + FindFelix() + rulesScript
@@ -82,6 +98,12 @@ func (s *parser) running(body string) {
 			r.Proxy = Rules(s.intern(rest))
 		case "calico":
 			r.Calico = Rules(s.intern(rest))
+		case "legacy":
+			r.Legacy = Legacy(s.intern(rest))
+		case "no-felix":
+			r.NoFelix = true
+		case "service":
+			r.Services.Add(line)
 		case "frozen":
 			r.Frozen = append(r.Frozen, s.intern(rest))
 		case "program":

@@ -27,6 +27,7 @@ programs() {
 section_running() (
   programs
   drop_ins
+  host_services
   [ "$firewall" ] || exit
   find_tools
   drops

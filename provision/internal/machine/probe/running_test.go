@@ -95,6 +95,18 @@ func TestWhatAHostRuns(t *testing.T) {
 		maps.Copy(more, machine{"answers/nft-chains": "\n", "answers/nft-FORWARD": "", "answers/nft-nat-prerouting": ""})
 		return more
 	}
+	both := func(environment string) machine {
+		return machine{
+			"proc/9/environ": environment, "proc/net/ip_tables_names": "filter\n", "bin/iptables-legacy": answering,
+			"answers/iptables-legacy-FORWARD": "-A FORWARD -j cali-FORWARD\n",
+		}
+	}
+	firewalld := func(rules string) machine {
+		return machine{
+			"answers/nft-chains":         "table inet firewalld {\n\tchain filter_FORWARD {\n\t\ttype filter hook forward priority filter + 10; policy accept;\n",
+			"answers/nft-filter_FORWARD": "\t\tct status dnat accept\n\t\toifname \"eth0\" accept\n" + rules + "\t\treject with icmpx admin-prohibited\n",
+		}
+	}
 	policy := func(rules, user string) machine {
 		return machine{"answers/nft-chains": forwardDrops, "answers/nft-FORWARD": dropping + calicoForward + rules, "answers/nft-DOCKER-USER": user}
 	}
@@ -110,21 +122,37 @@ func TestWhatAHostRuns(t *testing.T) {
 		"a hidden drop-in":   {machine{kubeadm: replacing, "etc/systemd/system/kubelet.service.d/10-kubeadm.conf": "->/dev/null"}, well},
 		"harmless drop-ins":  {machine{kubeadm: "[Service]\n#ExecStart=\nExecStartPre=/bin/true\n", kubeadm + ".old": replacing}, well},
 
-		"flushed":               {flushed(machine{}), "proxy missing; calico missing"},
-		"emptied chains":        {machine{"answers/nft-FORWARD": "chain FORWARD {}\n", "answers/nft-nat-prerouting": "chain x {}\n"}, "proxy missing; calico missing"},
-		"just started":          {flushed(machine{"proc/7/stat": startedAt("95000"), "proc/9/stat": startedAt("95000")}), ""},
-		"a pod named Felix":     {flushed(machine{"proc/9/ns/net": "other"}), "proxy missing"},
-		"no nft":                {machine{"bin/nft": ""}, ""},
-		"nft fails":             {machine{"bin/nft": "#!/bin/sh\necho 'Error: Operation not permitted' >&2; exit 1\n"}, ""},
-		"legacy, and no tool":   {machine{"answers/nft-FORWARD": "", "proc/net/ip_tables_names": "nat\nfilter\n"}, "proxy nft"},
-		"Calico's own nftables": {machine{"answers/nft-FORWARD": "", "answers/nft-filter-FORWARD": "chain x {}\n"}, "proxy nft"},
+		"flushed":           {flushed(machine{}), "proxy missing; calico missing"},
+		"emptied chains":    {machine{"answers/nft-FORWARD": "chain FORWARD {}\n", "answers/nft-nat-prerouting": "chain x {}\n"}, "proxy missing; calico missing"},
+		"just started":      {flushed(machine{"proc/7/stat": startedAt("95000"), "proc/9/stat": startedAt("95000")}), ""},
+		"a pod named Felix": {flushed(machine{"proc/9/ns/net": "other"}), "proxy missing; no-felix"},
+		"Calico 3.33":       {flushed(machine{"proc/9/comm": "calico\n", "proc/9/cmdline": "calico\x00component\x00felix\x00"}), "proxy missing; calico missing"},
+		"no iptables":       {machine{"answers/nft-FORWARD": "", "proc/net/ip_tables_names": "raw\nfilter\n"}, "proxy nft; legacy in use"},
+		"both, and pinned":  {both("FELIX_IPTABLESBACKEND=NFT\x00"), "proxy nft; legacy stale; calico nft"},
+		"both, not pinned":  {both("A=1\x00"), "proxy nft; legacy in use; calico nft"},
+		"like Ubuntu": {
+			machine{
+				"etc/resolv.conf": "nameserver 127.0.0.53", "run/systemd/resolve/resolv.conf": "nameserver 10.0.0.53\n", "run/systemd/netif/state": "up",
+				"usr/lib/systemd/logind.conf.d/a.conf": "#InhibitDelayMaxSec=5\nInhibitDelayMaxSec = 1min 30s\n", manifests.LogindPath: "InhibitDelayMaxSec=40\n",
+				"etc/ufw/ufw.conf": "ENABLED=yes\n", "bin/ufw": "program", "etc/default/ufw": "DEFAULT_FORWARD_POLICY=\"REJECT\"\n",
+			},
+			"service resolv /run/systemd/resolve/resolv.conf; service networkd; service delay 1min 30s; manager ufw; strict; " + well,
+		},
+		"a stub that is not used":  {machine{"etc/resolv.conf": "nameserver 10.0.0.53\n", "run/systemd/resolve/resolv.conf": "nameserver 10.0.0.54\n"}, well},
+		"a stub behind a stub":     {machine{"etc/resolv.conf": "nameserver 127.0.0.53\n", "run/systemd/resolve/resolv.conf": "nameserver 127.0.0.1\n"}, well},
+		"firewalld":                {firewalld(""), "manager firewalld; drops nft inet firewalld filter_FORWARD; " + well},
+		"firewalld, with a policy": {firewalld("\t\tip daddr 10.100.0.0/16 accept\n"), "manager firewalld; " + well},
+		"no nft":                   {machine{"bin/nft": ""}, ""},
+		"nft fails":                {machine{"bin/nft": "#!/bin/sh\necho 'Error: Operation not permitted' >&2; exit 1\n"}, ""},
+		"legacy, and no tool":      {machine{"answers/nft-FORWARD": "", "proc/net/ip_tables_names": "nat\nfilter\n"}, "proxy nft"},
+		"Calico's own nftables":    {machine{"answers/nft-FORWARD": "", "answers/nft-filter-FORWARD": "chain x {}\n"}, "proxy nft"},
 		"legacy, and dropping": {
 			machine{
 				"answers/nft-FORWARD": "", "proc/net/ip_tables_names": "filter\n", "bin/iptables-legacy": answering,
 				"answers/iptables-legacy-FORWARD":               "-P FORWARD DROP\n-A FORWARD -j cali-FORWARD\n-A FORWARD -m mark --mark 0x10000/0x10000 -j ACCEPT\n-A FORWARD -i docker0 -j ACCEPT\n",
 				"answers/iptables-legacy-cali-from-hep-forward": "-N cali-from-hep-forward\n",
 			},
-			"drops iptables-legacy ip filter FORWARD; proxy nft; calico iptables-legacy",
+			"drops iptables-legacy ip filter FORWARD; proxy nft; legacy in use; calico iptables-legacy",
 		},
 
 		"a policy": {policy("", ""), drops + well},
@@ -171,7 +199,7 @@ func TestObstaclesOfPods(t *testing.T) {
 		"a lost plugin":      {machine{"opt/cni/bin/calico": ""}, "cni /opt/cni/bin/calico"},
 		"a token that lasts": {machine{"etc/cni/net.d/calico-kubeconfig": "age 23h"}, ""},
 		"an expired token":   {machine{"etc/cni/net.d/calico-kubeconfig": "age 25h"}, "token /etc/cni/net.d/calico-kubeconfig"},
-		"before Calico runs": {machine{"opt/cni/bin/calico": "", "proc/9/comm": ""}, ""},
+		"before Calico runs": {machine{"opt/cni/bin/calico": "", "proc/9/comm": "", "proc/7/stat": startedAt("95000")}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := wellMachine()

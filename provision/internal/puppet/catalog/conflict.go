@@ -64,8 +64,8 @@ func (r Resource) conflictsWith(c Claims) []Conflict {
 		return r.service(c)
 	case kind == "sysctl", strings.HasPrefix(kind, "sysctl::"):
 		return r.sysctl(c)
-	case kind == "mount", kind == "swap_file", strings.HasPrefix(kind, "swap_file::"):
-		return r.swap(c)
+	case kind == "resources", kind == "firewallchain":
+		return r.firewall(c)
 	}
 	return r.part(c)
 }
@@ -249,16 +249,4 @@ func (r Resource) settingsFile(c Claims) (all []Conflict) {
 		}
 	}
 	return all
-}
-
-// swap returns a conflict for resources that enable swap: the kubelet does not start with it.
-func (r Resource) swap(c Claims) []Conflict {
-	ensure := r.parameters["ensure"]
-	if !slices.Contains(c.Units, "kubelet.service") || ensure == "absent" || ensure == "unmounted" {
-		return nil
-	}
-	if strings.EqualFold(r.Type, "mount") && r.parameters["fstype"] != "swap" {
-		return nil
-	}
-	return r.conflict("swap", "turns swap on, but the kubelet does not start with swap")
 }

@@ -77,7 +77,7 @@ func TestConflicts(t *testing.T) {
 		"set alike":                     {`"type":"Sysctl::Value","title":"a.b","parameters":{"value":"1\t2  3"}`, Claims{Sysctls: map[string]string{"a.b": "1 2 3"}}, ""},
 		"by its key":                    {`"type":"Sysctl::Value","title":"x","parameters":{"key":"a.b","value":"2"}`, Claims{Sysctls: map[string]string{"a.b": "1"}}, `sysctl a.b: Puppet's Sysctl::Value[x] sets it to "2", but drover to "1" (site.pp:1)`},
 		"in a file":                     {`"type":"File","title":"/etc/sysctl.d/10-hard.conf","parameters":{"content":"# hard\nnet/ipv4/ip_forward = 0\n"}`, Claims{Sysctls: map[string]string{"net.ipv4.ip_forward": "1"}}, `sysctl net.ipv4.ip_forward: Puppet's File[/etc/sysctl.d/10-hard.conf] sets it to "0" in /etc/sysctl.d/10-hard.conf, but drover to "1" (site.pp:1)`},
-		"swap":                          {`"type":"Mount","title":"swap","parameters":{"fstype":"swap","ensure":"present"}`, Claims{Units: []string{"kubelet.service"}}, "swap: Puppet's Mount[swap] turns swap on, but the kubelet does not start with swap (site.pp:1)"},
+		"swap":                          {`"type":"Mount","title":"swap","parameters":{"fstype":"swap","ensure":"present"}`, Claims{Units: []string{"kubelet.service"}}, ""},
 		"a disk":                        {`"type":"Mount","title":"/var/lib/etcd","parameters":{"fstype":"ext4","ensure":"mounted"}`, Claims{Units: []string{"kubelet.service"}, Files: []string{"/var/lib/etcd"}}, ""},
 		"exported":                      {`"type":"File","title":"/etc/kubernetes/kubelet.yaml","exported":true`, files, ""},
 		"of which the place is unknown": {`"type":"File","title":"/etc/kubernetes/kubelet.yaml","file":"","line":0`, files, "/etc/kubernetes/kubelet.yaml: Puppet's File[/etc/kubernetes/kubelet.yaml] writes it (manifest unknown)"},
@@ -124,6 +124,26 @@ func TestNoCatalog(t *testing.T) {
 	for _, text := range []string{"", "{", `{"name":"x"}`, "[]", `{"resources":1}`} {
 		if _, err := Parse(strings.NewReader(text)); err == nil {
 			t.Errorf("%q reads as a catalog", text)
+		}
+	}
+}
+
+func TestFirewallModule(t *testing.T) {
+	const all, chain = `"type":"Resources","title":%q,"parameters":{%s}`, `"type":"Firewallchain","title":%q,"parameters":{"purge":true%s}`
+	for resource, want := range map[string]int{
+		fmt.Sprintf(all, "firewall", `"purge":true`):                                 1,
+		fmt.Sprintf(all, "firewallchain", `"purge":true`):                            1,
+		fmt.Sprintf(all, "firewall", `"purge":false`):                                0,
+		fmt.Sprintf(all, "user", `"purge":true`):                                     0,
+		fmt.Sprintf(chain, "POSTROUTING:nat:IPv4", ""):                               1,
+		fmt.Sprintf(chain, "FORWARD:filter:IPv4", `,"ignore":["docker","-j cali-"]`): 1,
+		fmt.Sprintf(chain, "FORWARD:filter:IPv4", `,"ignore":["cali[-:]","KUBE-"]`):  0,
+		fmt.Sprintf(chain, "INPUT:filter:IPv4", `,"ignore_foreign":true`):            0,
+		fmt.Sprintf(chain, "INPUT:filter:IPv6", ""):                                  0,
+		fmt.Sprintf(chain, "SITE:filter:IPv4", ""):                                   0,
+	} {
+		if got := conflicts(resources(t, resource), Claims{Units: []string{"kubelet.service"}}); len(got) != want {
+			t.Errorf("%s: %q", resource, got)
 		}
 	}
 }

@@ -39,7 +39,7 @@ type parameters map[string]string
 // files.
 var keptParameters = map[string]bool{
 	"path": true, "name": true, "target": true, "incl": true, "ensure": true, "enable": true, "value": true, "key": true,
-	"recurse": true, "recurselimit": true, "purge": true, "ignore": true, "fstype": true, "noop": true, "val": true,
+	"recurse": true, "recurselimit": true, "purge": true, "ignore": true, "ignore_foreign": true, "noop": true, "val": true,
 }
 
 // String returns the resource in Puppet's notation.

@@ -250,8 +250,13 @@ func (in Inputs) ResetHost(n Node, needs ...plan.ID) HostReset {
 			if err != nil {
 				return err
 			}
-			if err := n.Made.Wipe(ctx, h); err != nil {
+			unseen, err := n.Made.Wipe(ctx, h)
+			if err != nil {
 				return err
+			}
+			if len(unseen) > 0 {
+				w.AddNote(fmt.Sprintf("not verified: %s has no %s, so drover could not look for all of Calico's rules and sets: any that are left stay until it reboots",
+					n.On(), strings.Join(unseen, ", ")))
 			}
 			return in.Wiped(ctx, n.On())
 		},

@@ -86,7 +86,7 @@ func Of(name string, rs []resource.Resource, c *inventory.Cluster) Host {
 			}
 		}
 	}
-	h.Files = append(h.Files, manifests.EtcdJoinPath, identity.RecoveryPath)
+	h.Files = append(append(h.Files, manifests.EtcdJoinPath, identity.RecoveryPath), manifests.HostServicePaths()...)
 	// Unit files prove ownership, so the script removes them together with their units.
 	h.Files = slices.DeleteFunc(h.Files, func(p string) bool { return path.Dir(p) == manifests.UnitDir })
 	slices.Sort(h.Files)
@@ -145,22 +145,28 @@ func (h Host) Look(ctx context.Context, r host.Reader) (traces []Trace, kept []s
 // wipeLimit allows for units that stop slowly and for deleting images from a slow disk.
 const wipeLimit = 10 * time.Minute
 
-// Wipe removes what drover installed and verifies that nothing is left.
-func (h Host) Wipe(ctx context.Context, w host.Writer) error {
-	_, err := w.Run(ctx, host.Script{Text: h.script("reset", wipeScript), Limit: wipeLimit}.Cmd())
+// Wipe removes what drover installed and verifies that nothing is left. unseen names the programs that the host lacks
+// to look for Calico's rules and sets.
+func (h Host) Wipe(ctx context.Context, w host.Writer) (unseen []string, _ error) {
+	res, err := w.Run(ctx, host.Script{Text: h.script("reset", wipeScript), Limit: wipeLimit}.Cmd())
 	if err != nil {
-		return err
+		return nil, err
+	}
+	for line := range strings.Lines(string(res.Stdout)) {
+		if program, ok := strings.CutPrefix(strings.TrimSpace(line), "unseen "); ok {
+			unseen = append(unseen, program)
+		}
 	}
 	left, _, err := h.Look(ctx, w)
 	if err != nil {
-		return fmt.Errorf("it was reset, but the result could not be verified: %w", err)
+		return nil, fmt.Errorf("it was reset, but the result could not be verified: %w", err)
 	}
 	// This run still holds the lock. Forget removes its files.
 	left = slices.DeleteFunc(left, func(t Trace) bool { return t.Kind == "lock" })
 	if len(left) > 0 {
-		return fmt.Errorf("%s: it was reset, but this is still there: %s", h.Name, join(left))
+		return nil, fmt.Errorf("%s: it was reset, but this is still there: %s", h.Name, join(left))
 	}
-	return nil
+	return unseen, nil
 }
 
 // Forget removes drover's bookkeeping from a host: the cluster lock, its fencing counter (the epoch) and the
@@ -191,12 +197,13 @@ func (h Host) script(name string, end host.Code) host.Code {
 	return host.Header(name, [][2]string{
 		{"marker", marker}, {"with_backups", host.Flag(h.WithBackups)}, {"units", strings.Join(h.Units, " ")},
 		{"files", strings.Join(h.Files, "\n")}, {"dirs", strings.Join(h.dirs(), "\n")}, {"cidrs", strings.Join(networks, " ")},
-	}...) + interference.OursScript() + functions + end
+	}...) + interference.OursScript() + interference.ChainsScript() + functions + end
 }
 
 // systemDirs lists system directories, which are never removed.
 var systemDirs = []string{
 	"/", "/etc", "/etc/sysctl.d", "/etc/modules-load.d", "/opt", "/run", "/run/netns", "/var", "/var/lib", "/var/log",
+	"/etc/NetworkManager/conf.d", "/etc/systemd", "/etc/systemd/network",
 }
 
 // dirs returns the directories to remove if they are empty, innermost first.

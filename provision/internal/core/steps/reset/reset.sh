@@ -41,6 +41,15 @@ backups() {
   if has kube-apiserver.service; then there /var/log/kubernetes/audit; fi
 }
 
+# plugins CONTAINERD DIR: those that only some of Calico's images bring. One is Calico's if an image on this host has the same file.
+plugins() {
+  for p in "$2/bandwidth" "$2/flannel"; do
+    for copy in "$1"/io.containerd.snapshotter.*/snapshots/*/fs/opt/cni/bin/"${p##*/}"; do
+      if [ -f "$p" ] && [ -f "$copy" ] && [ "$(sha256sum <"$p")" = "$(sha256sum <"$copy")" ]; then echo "$p"; break; fi
+    done
+  done
+}
+
 # data: what our programs made while they ran, by the names they give it.
 data() {
   if has kubelet.service; then
@@ -50,10 +59,12 @@ data() {
       /var/lib/kubelet/plugins_registry /var/lib/kubelet/pod-resources /var/lib/kubelet/pods \
       /var/lib/kubelet/pods-api /var/log/containers /var/log/pods \
       /etc/cni/net.d/10-calico.conflist /etc/cni/net.d/calico-kubeconfig \
-      /opt/cni/bin/bandwidth /opt/cni/bin/calico /opt/cni/bin/calico-ipam /opt/cni/bin/host-local \
+      /opt/cni/bin/calico /opt/cni/bin/calico-ipam /opt/cni/bin/host-local \
       /opt/cni/bin/loopback /opt/cni/bin/portmap /opt/cni/bin/tuning \
       /var/lib/calico /var/log/calico /run/calico \
-      /var/lib/cni/networks/k8s-pod-network /var/lib/cni/results/k8s-pod-network-* /var/lib/cni/results/cni-loopback-*
+      /var/lib/cni/networks/k8s-pod-network /var/lib/cni/results/k8s-pod-network-* /var/lib/cni/results/cni-loopback-* \
+      /etc/systemd/logind.conf.d/99-kubelet.conf
+    plugins /var/lib/containerd /opt/cni/bin
   fi
   if has containerd.service; then
     there /var/lib/containerd/io.containerd.* /var/lib/containerd/tmpmounts /run/netns/cni-* \
@@ -81,21 +92,23 @@ processes() {
   fi
 }
 
-# chains SAVE: what iptables-restore --noflush takes to be rid of Calico's and
-# the kubelet's chains and of the rules that lead there.
+# chains: without_chains, for the kubelet's and those of kube-proxy's mode iptables.
 chains() {
-  chains=
-  while read -r line; do
-    case $line in
-    \**) echo "$line"; chains= ;;
-    :cali-* | :KUBE-IPTABLES-HINT\ * | :KUBE-KUBELET-CANARY\ * | :KUBE-FIREWALL\ *)
-      line=${line#:}; line=${line%% *}
-      chains="$chains $line"
-      echo ":$line - [0:0]" ;; # which empties it
-    "-A cali-"* | "-A KUBE-FIREWALL "*) ;;
-    -A\ *cali:* | -A\ *"-j KUBE-FIREWALL"*) echo "-D ${line#-A }" ;;
-    COMMIT) for c in $chains; do echo "-X $c"; done; echo "$line" ;;
-    esac
+  if has kube-proxy.service; then without_chains KUBE-; else without_chains KUBE-IPTABLES-HINT KUBE-KUBELET-CANARY KUBE-FIREWALL; fi
+}
+
+# cgroups: the kubelet's, of either driver and version.
+cgroups() {
+  if has kubelet.service && ! grep -qs kubepods /proc/self/cgroup; then
+    for g in /sys/fs/cgroup /sys/fs/cgroup/*; do [ -L "$g" ] || there "$g/kubepods" "$g/kubepods.slice"; done
+  fi
+}
+
+# unseen: the programs that are missing to look for what Calico may have left in the kernel.
+unseen() {
+  has kubelet.service || return 0
+  for x in ip iptables-nft-save ipset $(! grep -qs . /proc/net/ip_tables_names || echo iptables-legacy-save); do
+    command -v "$x" >/dev/null || echo "unseen $x"
   done
 }
 
@@ -108,8 +121,8 @@ network() {
     # shellcheck disable=SC2086
     if nft list table $t >/dev/null 2>&1; then echo "table $t"; fi
   done
-  for x in iptables ip6tables; do
-    n=$($x-save 2>/dev/null | grep -cE '^:(cali-|KUBE-(IPTABLES-HINT|KUBELET-CANARY|FIREWALL) )')
+  for x in iptables-nft ip6tables-nft iptables-legacy ip6tables-legacy; do
+    n=$($x-save 2>/dev/null | chains | grep -c '^-X')
     if [ "${n:-0}" -gt 0 ]; then echo "chains $x $n"; fi
   done
   ipset list -n 2>/dev/null | grep '^cali' | sed 's/^/set /'
@@ -125,6 +138,7 @@ traces() {
   data | sed 's/^/data /'
   mounts | sed 's/^/mount /'
   network | sed 's/^/network /'
+  cgroups | sed 's/^/data /'
   there "$note" "$started" | sed 's/^/note /'
   there "${note%/*}/lock" "${note%/*}/epoch" "${note%/*}/history" | sed 's/^/lock /'
   shims | sed 's/^/container /'
@@ -194,8 +208,11 @@ wipe() {
   stop
   if [ -n "$failed" ]; then return 1; fi
   if has kubelet.service || has kube-proxy.service; then unnetwork; fi
+  unseen
   data | while read -r p; do erase "$p"; done
-  left=$(data; mounts; network; processes)
+  case $(cgroups) in *.slice*) systemctl stop kubepods.slice 2>/dev/null ;; esac
+  for g in $(cgroups); do find "$g" -depth -type d -delete; done
+  left=$(data; mounts; network; processes; cgroups)
   # shellcheck disable=SC2086,SC2116
   if [ -n "$left" ]; then fail "could not be removed: $(echo $left)"; return 1; fi
 

@@ -44,8 +44,9 @@ func TestOf(t *testing.T) {
 	cert := pki.MasterCertificates(pki.Cluster{}, pki.Host{})[0]
 	// A unit's file is evidence, and another host's files are another host's.
 	if d := cmp.Diff([]string{
-		manifests.EtcdJoinPath, pki.CAs()[0].Cert.Path, cert.Cert.Path, cert.Key.Path,
-		manifests.SysctlPath, "/var/lib/drover/recovery.drover", manifests.KubeletConfigPath,
+		manifests.NetworkManagerPath, manifests.EtcdJoinPath, manifests.ReloadedPath, pki.CAs()[0].Cert.Path, cert.Cert.Path, cert.Key.Path,
+		manifests.SysctlPath, manifests.LogindPath, manifests.NetworkdLinksPath, manifests.NetworkdPath,
+		"/var/lib/drover/recovery.drover", manifests.KubeletConfigPath,
 	}, h.Files); d != "" {
 		t.Error(d)
 	}
@@ -86,7 +87,7 @@ func TestChains(t *testing.T) {
 :cali-PREROUTING - [0:0]
 :cali-from-host-endpoint - [0:0]
 -A PREROUTING -m comment --comment "cali:6gwbT8clXdHdC1b1" -j cali-PREROUTING
--A PREROUTING -s 192.0.2.0/24 -m comment --comment "theirs" -j ACCEPT
+-A PREROUTING -s 192.0.2.0/24 -m comment --comment "mexicali: theirs" -j ACCEPT
 -A cali-PREROUTING -m comment --comment "cali:6BJqBjBC7crtA-7-" -j ACCEPT
 COMMIT
 # Completed
@@ -116,6 +117,24 @@ COMMIT
 `
 	if d := cmp.Diff(want, run(t, saved, "chains")); d != "" {
 		t.Errorf("-want +got:\n%s", d)
+	}
+	if got := run(t, saved, "mine=kube-proxy.service; chains"); !strings.Contains(got, "-D INPUT -j KUBE-SERVICES\n-X KUBE-FIREWALL\n-X KUBE-SERVICES\n") {
+		t.Errorf("the chains of drover's kube-proxy stay:\n%s", got)
+	}
+}
+
+// Calico's image has flannel and no bandwidth, so that one is of others.
+func TestPluginsOfTheImage(t *testing.T) {
+	script := "cd " + t.TempDir() + `; image=io.containerd.snapshotter.v1.overlayfs/snapshots/7/fs/opt/cni/bin; mkdir -p $image bin
+echo 1 >$image/flannel; echo 1 >bin/flannel; echo 2 >bin/bandwidth; plugins . bin; echo 3 >bin/flannel; plugins . bin`
+	if got := run(t, "", script); got != "bin/flannel\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestMissingToolsAreNamed(t *testing.T) {
+	if got := run(t, "", "mine=kubelet.service PATH=/none; grep() { false; }; unseen"); got != "unseen ip\nunseen iptables-nft-save\nunseen ipset\n" {
+		t.Errorf("got %q", got)
 	}
 }
 
@@ -252,11 +271,11 @@ func TestWipeLooksAgain(t *testing.T) {
 	m := hosttest.New(t, "m")
 	m.HandleScript("# drover reset", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	m.HandleScript("# drover reset look", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Stdout: []byte(left)} })
-	if err := master().Wipe(t.Context(), m); err != nil {
+	if _, err := master().Wipe(t.Context(), m); err != nil {
 		t.Error(err)
 	}
 	left = marker + "traces\nfile /etc/drover/haproxy.cfg\n" + marker + "end\n"
-	if err := master().Wipe(t.Context(), m); err == nil || !strings.Contains(err.Error(), "m: it was reset, but this is still there: file /etc/drover/haproxy.cfg") {
+	if _, err := master().Wipe(t.Context(), m); err == nil || !strings.Contains(err.Error(), "m: it was reset, but this is still there: file /etc/drover/haproxy.cfg") {
 		t.Errorf("got %v", err)
 	}
 }

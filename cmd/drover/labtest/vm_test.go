@@ -1,0 +1,121 @@
+package labtest
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/droverctl/drover/cmd/drover-lab/labkit"
+)
+
+// withoutProbes takes the probes off new pods of calico-node. Each starts a program, which an emulated processor does
+// not do in time. The DaemonSet stays as drover wants it.
+const withoutProbes = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: lab-no-probes}
+spec:
+  reinvocationPolicy: Never
+  matchConstraints:
+    objectSelector: {matchLabels: {k8s-app: calico-node}}
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE]}]
+  mutations:
+  - patchType: JSONPatch
+    jsonPatch:
+      expression: "[JSONPatch{op: 'remove', path: '/spec/containers/0/livenessProbe'}, JSONPatch{op: 'remove', path: '/spec/containers/0/readinessProbe'}]"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata: {name: lab-no-probes}
+spec: {policyName: lab-no-probes}
+`
+
+// podsOfVM are a web server that takes 5 seconds to end, and a pod that wants more memory than it may have.
+const podsOfVM = `
+apiVersion: v1
+kind: Pod
+metadata: {name: orderly}
+spec:
+  nodeName: kube-node-1
+  containers: [{name: web, image: %[1]q, args: [netexec, --delay-shutdown=5]}]
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: greedy}
+spec:
+  nodeName: kube-node-1
+  restartPolicy: Never
+  containers: [{name: tail, image: %[2]q, command: [tail, /dev/zero], resources: {limits: {memory: 32Mi}}}]
+`
+
+// A node with a kernel of its own runs with drover's defaults. Only the master has the settings of containers.
+func TestVirtualMachine(t *testing.T) {
+	const vm = "kube-node-1"
+	c := begin(t, stockLab, shape{Masters: 1, Nodes: 1, Routers: 1, Install: true, Kinds: map[string]string{vm: "vm"}})
+	inside := func(block, more string) string { return strings.Replace(block, "{\n", "{\n"+more+"\n", 1) }
+	node := c.blocksOf(t, "kube_node")
+	others := inside(c.blocksOf(t, "cluster"), "timeout_factor = 5") + c.blocksOf(t, "ssh|packages|artifacts|bigip") +
+		inside(c.blocksOf(t, "kube_master"), c.blocksOf(t, "kubelet|containerd|kube_proxy"))
+	c.writeInventory(t, others)
+	c.bootstrap(t)
+	c.kubectlIn(t, withoutProbes, "apply", "-f", "-")
+	c.writeInventory(t, others+node)
+	c.ssh(t, vm, "echo 'install overlay /bin/false' >/etc/modprobe.d/hardening.conf")
+	expectAmong(t, c.followPreflight(t), vm, "kernel-feature")
+	t.Log(lastLine(c.apply(t).Stdout))
+
+	ended := func(t *testing.T, pod, want string) {
+		t.Helper()
+		labkit.Await(t, 5*time.Minute, pod+" to end as "+want, func() error {
+			if got := c.kubectl(t, "get", "pod", pod, "-o", "jsonpath={.status.containerStatuses[0].state}"); !strings.Contains(got, want) {
+				time.Sleep(3 * time.Second)
+				return errors.New(got)
+			}
+			return nil
+		})
+	}
+	calico := c.kubectl(t, "get", "daemonset", "-n", "kube-system", "calico-node", "-o", "jsonpath={.spec.template.spec.containers[0].image}")
+	c.kubectlIn(t, fmt.Sprintf(podsOfVM, c.web(t)["image"], calico), "apply", "-f", "-")
+	c.kubectl(t, "wait", "--for=condition=Ready", "pod/orderly", "--timeout=5m", "--request-timeout=6m")
+	c.serve(t)
+	c.servedThroughEach(t)
+	t.Run("limits hold", func(t *testing.T) {
+		ended(t, "greedy", "OOMKilled")
+		const script = `pid=$(pgrep -of '^/agnhost'); group=$(cut -d: -f3 /proc/$pid/cgroup); echo $group | cut -d/ -f2
+cat /sys/fs/cgroup$group/memory.swap.max /proc/$pid/attr/current
+main=/proc/$(systemctl show -P MainPID drover-haproxy)/oom_score_adj; cat $main; echo 0 >$main; systemctl reload drover-haproxy; cat $main`
+		if got := c.ssh(t, vm, script); got != "kubepods.slice\n0\ncri-containerd.apparmor.d (enforce)\n-999\n-999" {
+			t.Errorf("a pod's slice, swap and profile, and haproxy's score before and after a reload:\n%s", got)
+		}
+	})
+	t.Run("a reboot", func(t *testing.T) {
+		c.ssh(t, vm, "systemd-inhibit --list | grep 'kubelet.*delay'")
+		c.reboot(t, vm)
+		ended(t, "orderly", "Completed")
+		if why := c.kubectl(t, "get", "pod", "orderly", "-o", "jsonpath={.status.message}"); !strings.Contains(why, "node shutdown") {
+			t.Errorf("the kubelet has not ended the pod: %q", why)
+		}
+		c.ssh(t, vm, "grep vda1 /proc/swaps")
+		c.recovers(t)
+		c.kubectl(t, "delete", "pods", "--all", "--request-timeout=2m")
+		c.serve(t)
+		c.servedThroughEach(t)
+		c.tells(t, "check", 0)
+	})
+	t.Run("reset", func(t *testing.T) {
+		c.tells(t, "reset --with-workloads --confirm "+c.Name+" "+vm, 0)
+		if left := c.ssh(t, vm, leftInKernel); left != "" {
+			t.Errorf("it still has:\n%s", left)
+		}
+	})
+	t.Run("the advice on swap lasts", func(t *testing.T) {
+		c.writeInventory(t, others+inside(node, "kubelet {\nconfig = { failSwapOn = true }\n}"))
+		expectAmong(t, c.followPreflight(t), vm, "swap-on")
+		c.reboot(t, vm)
+		if left := c.findings(t, "FAIL"); len(left) > 0 {
+			t.Errorf("after a boot: %+v", left)
+		}
+	})
+}
