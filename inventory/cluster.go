@@ -30,6 +30,8 @@ type Cluster struct {
 	CertificateLifetime Seconds `json:"certificate_lifetime_seconds"`
 	// ExposeMetrics makes drover's controller serve its metrics on all addresses of the masters, not only on loopback.
 	ExposeMetrics bool `json:"expose_metrics"`
+	// TimeoutFactor multiplies the time limits of a run, for slow machines.
+	TimeoutFactor int `json:"timeout_factor,omitzero"`
 
 	Etcd              Etcd       `json:"etcd"`
 	Containerd        Containerd `json:"containerd"`

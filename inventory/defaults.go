@@ -42,6 +42,7 @@ func defaults(s sources) *Cluster {
 		sources:     s,
 
 		CertificateLifetime: MaxCertificateLifetime,
+		TimeoutFactor:       1,
 	}
 }
 

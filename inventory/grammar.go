@@ -59,6 +59,8 @@ var clusterSpec = blockSpec{
 			help: "How long new certificates on the hosts last, from 12 minutes to a year. The CAs last ten years."},
 		{name: "expose_metrics", example: `true`, restarts: "drover-controller",
 			help: "Whether other hosts and pods can read the metrics of drover's controller, on port 10271 of the masters. It is plain HTTP, without a login."},
+		{name: "timeout_factor", example: `4`,
+			help: "Multiplies the time limits of a run, for slow machines. Limits that you give yourself stay as they are. It changes nothing on the hosts."},
 	},
 	blocks: []blockSpec{apiSpec},
 }

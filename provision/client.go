@@ -9,6 +9,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Options configure a client. The zero value is usable.
@@ -103,4 +104,10 @@ func (c *Client) reader(name string) host.Reader {
 		return c.fleet.Reader(name)
 	}
 	return nil
+}
+
+// WithTimeoutFactor returns the context for all work on a cluster. Its time limits follow the inventory's
+// timeout_factor.
+func WithTimeoutFactor(ctx context.Context, c *inventory.Cluster) context.Context {
+	return wait.WithFactor(ctx, wait.Factor(c.TimeoutFactor))
 }

@@ -14,6 +14,7 @@ import (
 func digestOf(c *inventory.Cluster) string {
 	portable := *c
 	portable.Artifacts.Lock = ""
+	portable.TimeoutFactor = 0                                                       // it is no part of what is wanted
 	portable.SSH, portable.PuppetDB = withoutLocalPaths(c.SSH), inventory.PuppetDB{} // PuppetDB settings have local paths too
 	portable.BigIPs = slices.Clone(c.BigIPs)
 	for i := range portable.BigIPs {

@@ -7,6 +7,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/fleet/history"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan/report"
 )
 
@@ -40,7 +41,7 @@ func (l *Lock) recordStart() {
 	run := l.run
 	go func() { // Release waits for it
 		defer close(l.started)
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(l.Context()), recordTimeout)
+		ctx, cancel := wait.WithTimeout(context.WithoutCancel(l.Context()), recordTimeout)
 		defer cancel()
 		l.record(ctx, l.lease.Masters(), run)
 	}()

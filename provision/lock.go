@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -12,6 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/steps/reset"
 	"github.com/droverctl/drover/provision/internal/fleet/history"
 	"github.com/droverctl/drover/provision/internal/fleet/lock"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 type (
@@ -32,7 +34,7 @@ type LockRequest struct {
 	Wait time.Duration
 	// Waiting is called once when the wait begins. It may be nil.
 	Waiting func(*LockBusyError)
-	// Lease is how long the lock is valid without renewal. 0 means two minutes.
+	// Lease is how long the lock is valid without renewal. 0 means two minutes, times timeout_factor.
 	Lease time.Duration
 	// Without allows the run to proceed without the lock if too few masters are left for a quorum.
 	Without bool
@@ -66,7 +68,8 @@ func (c *Client) Lock(ctx context.Context, basis LockBasis, r LockRequest) (*Loc
 	claim := lock.NewClaim(newRunID(), r.Reason)
 	claim.Since, claim.Inventory = c.options.Now(), digestOf(c.cluster)
 	masters := basis.lockMasters(c)
-	masters.TTL = r.Lease
+	// The calls that renew the lease are stretched, so it is too: one master that hangs must not use it up.
+	masters.TTL = cmp.Or(r.Lease, wait.Stretch(ctx, lock.DefaultTTL))
 	lease, err := masters.Acquire(ctx, lock.Request{Claim: claim, Observed: basis.lastHolder(ctx, c), Wait: r.Wait, Break: r.Break, Waiting: r.Waiting})
 	if few := (*LockNoQuorumError)(nil); r.Without && errors.As(err, &few) {
 		lease, err = lock.Unfenced(ctx, claim), nil
@@ -109,7 +112,7 @@ const recordTimeout = 20 * time.Second
 
 // Release records how the run ended, deletes the lock's files from hosts that were reset, and releases the lock.
 func (l *Lock) Release() {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(l.Context()), recordTimeout)
+	ctx, cancel := wait.WithTimeout(context.WithoutCancel(l.Context()), recordTimeout)
 	defer cancel()
 	if l.started != nil {
 		l.recordEnd(ctx)

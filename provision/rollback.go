@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
 )
@@ -29,7 +30,7 @@ func rollBack(ctx context.Context, p *Plan, r report.Report) []string {
 	left := slices.DeleteFunc(slices.Clone(p.proposal.Goals), func(l removal.Leaving) bool { return done[l.Done] })
 	// Roll back even if the run was canceled. If the cluster lock was lost, the nodes' state can still be
 	// read.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+	ctx, cancel := wait.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
 	var states []string
 	for _, l := range left {

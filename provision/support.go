@@ -16,6 +16,7 @@ import (
 	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -166,7 +167,7 @@ func (s *Support) journalHosts(c *inventory.Cluster, named []string) []string {
 
 func (s *Support) readJournals(ctx context.Context, client *Client, r SupportRequest) {
 	names := s.journalHosts(client.cluster, r.Hosts)
-	ctx, cancel := context.WithTimeoutCause(ctx, journalsLimit, fmt.Errorf("the journals were not read within %s", journalsLimit))
+	ctx, cancel := wait.WithTimeoutCause(ctx, journalsLimit, "the journals were not read within")
 	defer cancel()
 	var mu sync.Mutex
 	errs := client.fleet.Each(names, func(_ int, name string) error {

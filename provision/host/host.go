@@ -19,7 +19,7 @@ type Cmd struct {
 	Stdin io.Reader // the only place for secrets: never Argv or the environment
 	// Hide are strings that logs, events and errors show as ***.
 	Hide []string
-	// Limit bounds the command; 0 is the transport's default of a minute.
+	// Limit bounds the command; 0 is the transport's default of a minute. The transport stretches it.
 	Limit time.Duration
 	// Buffer, if not nil, is storage that Result.Stdout may use. The caller may reuse it only after the command has
 	// returned without an error.

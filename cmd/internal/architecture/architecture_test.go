@@ -16,6 +16,7 @@ var rules = map[string]func(pkg, reporter){
 	"words":       checkWords,
 	"fix":         checkFix,
 	"scripts":     checkScripts,
+	"limits":      checkLimits,
 }
 
 // problems returns the violations of all rules.
@@ -79,6 +80,7 @@ func (tr *tree) testRules(t *testing.T) {
 			scripting(`var s = host.Script{Text: "true"}`), scripting(`func f(v string) host.Code { return host.Code(v) }`),
 			scripting(`func f(c host.Code) host.Code { return c + "true" }`), header + `var argv = []string{"sh", "-c"}`,
 		},
+		"limits": {header + `import "context"; var _, _ = context.WithTimeout(nil, 1)`},
 		"fix": {
 			header + `const c = "a\n  fix: b"`, header + `const c = "%s; fix: %s"`, header + `const c = "a\nfix:"`,
 			header + `var v = "a; " + "fix: b"`, header + "const c = `echo '  fix: b'`",

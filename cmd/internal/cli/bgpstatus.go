@@ -23,7 +23,7 @@ Exit code 0: no problems; 2: there are problems; 69: a host is unreachable.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			// inspect probes the cluster and calls this function, which prints the report and returns whether all
 			// is healthy.
-			return inspect(c.Context(), a, false, func(o *status.Observation) (bool, error) {
+			return inspect(c, a, false, func(o *status.Observation) (bool, error) {
 				// Refusals are the reasons why `drover apply` would refuse to run. They count as problems.
 				for _, r := range o.Refusals {
 					a.view.Warn("%s", r.Paragraph())

@@ -19,7 +19,7 @@ that with the Services of type LoadBalancer. It changes nothing.
 Exit code 0: no problems; 2: there are problems; 69: a host is unreachable.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			return inspect(c.Context(), a, false, func(o *status.Observation) (bool, error) {
+			return inspect(c, a, false, func(o *status.Observation) (bool, error) {
 				s := o.Services(c.Context())
 				return len(s.Problems) == 0, a.view.Services(s, format)
 			})

@@ -92,7 +92,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 		err = codeError{exitUsage, err} // cobra rejected the command line
 	}
 	if err != nil && a.command != nil {
-		err = withDeadline(a.command.Context(), err)
+		err = withDeadline(a.command.Context(), host.WithSlowFix(err))
 	}
 	a.view.Error(err, quiet(err))
 	code := exitCode(ctx, err)
@@ -270,6 +270,7 @@ func (a *app) read() (*inventory.Cluster, error) {
 		return nil, problems
 	}
 	a.hideSecrets(c)
+	a.stretchLimits(c)
 	a.view.Problems(problems)
 	return c, nil
 }
@@ -281,6 +282,7 @@ func (a *app) readSilently() (*inventory.Cluster, error) {
 		return nil, problems
 	}
 	a.hideSecrets(c)
+	a.stretchLimits(c)
 	return c, nil
 }
 

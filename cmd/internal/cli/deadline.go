@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision"
 )
 
 // This file implements --deadline. It works in two steps: the command's context is canceled, so that the command
@@ -29,6 +32,8 @@ type deadline struct {
 	grace time.Duration // time for running changes to finish after a stop; 0 selects the default
 	over  chan struct{} // closed when Run must stop waiting for the command
 	end   func()        // releases the timers
+	// stretch multiplies the default deadline of check. It is nil for any other deadline.
+	stretch func(factor int)
 }
 
 // DeadlineError means that a run was stopped by its deadline.
@@ -45,7 +50,8 @@ func (d *deadline) begin(c *cobra.Command) error {
 	if flag != nil && flag.Changed && d.limit <= 0 {
 		return usageError("--deadline=%s leaves no time: give a duration, as in 40m", d.limit)
 	}
-	if d.limit == 0 && c.Name() == checkName {
+	byDefault := d.limit == 0 && c.Name() == checkName
+	if byDefault {
 		d.limit = checkDeadline
 	}
 	if d.limit == 0 {
@@ -62,6 +68,15 @@ func (d *deadline) begin(c *cobra.Command) error {
 	c.SetContext(ctx)
 	stop := time.AfterFunc(d.limit-reserve, func() { cancel(&DeadlineError{d.limit}) })
 	over := time.AfterFunc(d.limit+overtime, func() { close(d.over) })
+	if byDefault {
+		d.stretch = func(factor int) {
+			if factor > 1 && stop.Stop() {
+				d.limit = checkDeadline * time.Duration(factor)
+				stop.Reset(d.limit)
+				over.Reset(d.limit + overtime)
+			}
+		}
+	}
 	d.end = func() {
 		stop.Stop()
 		over.Stop()
@@ -78,4 +93,14 @@ func withDeadline(ctx context.Context, err error) error {
 		return err
 	}
 	return fmt.Errorf("%w\n%w", err, late)
+}
+
+// stretchLimits applies the inventory's timeout_factor. It replaces the command's context, so take that afterwards.
+func (a *app) stretchLimits(c *inventory.Cluster) {
+	if a.command != nil {
+		a.command.SetContext(provision.WithTimeoutFactor(a.command.Context(), c))
+	}
+	if a.deadline.stretch != nil {
+		a.deadline.stretch(c.TimeoutFactor)
+	}
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"maps"
 
@@ -27,7 +26,7 @@ It changes nothing. Exit code 0: healthy; 2: there are problems; 69: a host is
 unreachable.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			return inspect(c.Context(), a, true, func(o *status.Observation) (bool, error) {
+			return inspect(c, a, true, func(o *status.Observation) (bool, error) {
 				s := o.Status(c.Context())
 				return len(s.Problems) == 0, a.view.Status(s, format)
 			})
@@ -40,7 +39,7 @@ unreachable.`,
 
 // inspect observes the cluster for a read-only command, and calls show, which reports whether all is healthy.
 // Unreachable hosts take precedence in the exit code. health is provision.Options.Health.
-func inspect(ctx context.Context, a *app, health bool, show func(*status.Observation) (healthy bool, err error)) error {
+func inspect(c *cobra.Command, a *app, health bool, show func(*status.Observation) (healthy bool, err error)) error {
 	cluster, err := a.load()
 	if err != nil {
 		return err
@@ -50,7 +49,7 @@ func inspect(ctx context.Context, a *app, health bool, show func(*status.Observa
 	options.Health = health
 	client := provision.NewClient(cluster, options)
 	defer client.Close()
-	o, err := client.Inspect(ctx)
+	o, err := client.Inspect(c.Context())
 	progress.Close()
 	if errors.As(err, new(*provision.UnreachedMastersError)) && !errors.As(err, new(*provision.LeftOutError)) { // no host answers
 		return diag.WithFix(err, status.NoMasterFix)

@@ -38,7 +38,7 @@ the archive is written, whatever the cluster's health.`,
 			if request.Hosts = hosts; request.Entries < 1 {
 				return usageError("--lines is %d: give 1 or more", request.Entries)
 			}
-			return writeSupport(c.Context(), a, request, out)
+			return writeSupport(c, a, request, out)
 		},
 	}
 	c.Flags().StringVar(&out, "out", "", "the new `file` to write (default drover-support-CLUSTER-TIME.tar.gz)")
@@ -47,7 +47,7 @@ the archive is written, whatever the cluster's health.`,
 }
 
 // writeSupport writes the archive to a new file. A run that is stopped writes what it has read.
-func writeSupport(ctx context.Context, a *app, request provision.SupportRequest, out string) error {
+func writeSupport(c *cobra.Command, a *app, request provision.SupportRequest, out string) error {
 	cluster, err := a.load()
 	if err != nil {
 		return err
@@ -64,7 +64,7 @@ func writeSupport(ctx context.Context, a *app, request provision.SupportRequest,
 		return fmt.Errorf("cannot create the archive: %w: name a new file with --out", err)
 	}
 	progress := a.probeProgress(cluster, cluster.Hosts())
-	archive.Support = provision.ReadSupport(ctx, cluster, a.runOptions(progress), request)
+	archive.Support = provision.ReadSupport(c.Context(), cluster, a.runOptions(progress), request)
 	progress.Close()
 	if err := errors.Join(archive.Write(file), file.Close()); err != nil {
 		return errors.Join(fmt.Errorf("cannot write the archive: %w", err), os.Remove(out))
@@ -72,5 +72,5 @@ func writeSupport(ctx context.Context, a *app, request provision.SupportRequest,
 	if n := len(archive.Gaps); n > 0 {
 		a.view.Warn("%s could not be read: README.txt in the archive says why", listing.Count(n, "part"))
 	}
-	return cmp.Or(a.view.Line(out), context.Cause(ctx))
+	return cmp.Or(a.view.Line(out), context.Cause(c.Context()))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/inspect/discover/frompuppetdb"
 	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // importLimit is the timeout of an import. PuppetDB returns a thousand hosts in a second or two.
@@ -40,7 +41,7 @@ func ImportSettled(n ImportNote) bool {
 // ImportPuppetDB queries PuppetDB for a cluster's hosts and turns them into rows. byHand is the hand-written part of
 // the inventory, and made are the rows of earlier imports. It writes nothing.
 func ImportPuppetDB(ctx context.Context, settings inventory.PuppetDB, byHand *inventory.Cluster, made []inventory.Host) (Import, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, importLimit, fmt.Errorf("no end within %s: %w", importLimit, context.DeadlineExceeded))
+	ctx, cancel := wait.WithTimeoutCause(ctx, importLimit, "no end within")
 	defer cancel()
 	c, err := puppetdb.Of(ctx, settings, time.Now)
 	if err != nil {

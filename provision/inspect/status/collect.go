@@ -21,6 +21,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/machine/health"
 	"github.com/droverctl/drover/provision/internal/pki"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -96,7 +97,7 @@ func (o *Observation) Status(ctx context.Context) Status {
 // diagnoseUnits finds out why units are not active. It checks only the first few, as one cause may stop many.
 func (o *Observation) diagnoseUnits(ctx context.Context, hosts []HostStatus) {
 	const most = 3
-	ctx, cancel := context.WithTimeout(ctx, diagnostics.Limit)
+	ctx, cancel := wait.WithTimeout(ctx, diagnostics.Limit)
 	defer cancel()
 	asked := 0
 	for _, h := range hosts {

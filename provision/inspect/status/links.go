@@ -14,6 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/checks/preflight"
 	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // link is a connection that a host needs to a master.
@@ -55,7 +56,7 @@ func (o *Observation) brokenLinks(ctx context.Context) (broken []link, _ error) 
 	}
 	fails, closedPort := make([]bool, len(all)), netip.MustParseAddrPort("127.0.0.1:1")
 	errs := o.Source.Fleet.Each(names, func(i int, name string) error {
-		ctx, cancel := context.WithTimeout(ctx, diagnostics.Limit)
+		ctx, cancel := wait.WithTimeout(ctx, diagnostics.Limit)
 		defer cancel()
 		for range 2 {
 			outcome, err := connectivity.Ask(ctx, o.Source.Fleet.Reader(name), netip.AddrPortFrom(all[i].to.Address, all[i].port))

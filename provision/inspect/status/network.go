@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/core/desired"
 	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -22,7 +23,7 @@ const seeLog = "; see its log: "
 // networkTrouble returns, by node, why its calico-node pod is not ready. It skips nodes without a kubelet heartbeat,
 // whose pod status is outdated.
 func (o *Observation) networkTrouble(ctx context.Context) (map[string]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, diagnostics.Limit)
+	ctx, cancel := wait.WithTimeout(ctx, diagnostics.Limit)
 	defer cancel()
 	api, err := o.State.API.Snapshot.API(ctx)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -52,7 +53,7 @@ func (o *Observation) runningProblems() (ps problems) {
 // unservedProblems names the Services of type LoadBalancer that have no ready pod. `drover check` does not, because
 // `drover apply` cannot mend that.
 func (o *Observation) unservedProblems(ctx context.Context) (ps problems) {
-	ctx, cancel := context.WithTimeout(ctx, diagnostics.Limit)
+	ctx, cancel := wait.WithTimeout(ctx, diagnostics.Limit)
 	defer cancel()
 	found := o.State.API.Balancing.WithPods(ctx, o.State.Access)
 	if found.PodsErr != nil {

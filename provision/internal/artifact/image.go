@@ -18,6 +18,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // PauseImage returns the image that holds the namespaces of a pod.
@@ -125,7 +126,7 @@ func (f Fetcher) image(ctx context.Context, image, known string) (string, error)
 	if known != "" {
 		wanted = repository.Digest(known)
 	}
-	ctx, cancel := context.WithTimeout(ctx, imageLimit)
+	ctx, cancel := wait.WithTimeout(ctx, imageLimit)
 	defer cancel()
 	got, err := remote.Get(wanted, remote.WithContext(ctx), remote.WithTransport(asks))
 	var answer *transport.Error

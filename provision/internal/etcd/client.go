@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Config says how to connect to the members.
@@ -35,6 +36,8 @@ type Config struct {
 	Permit func(context.Context) (context.Context, context.CancelFunc, error)
 	// Timeout limits a request to one member; 0 means 5 seconds.
 	Timeout time.Duration
+	// Factor stretches the limits of a connection. A request has that of its context.
+	Factor wait.Factor
 }
 
 // Client is a client of an etcd cluster.
@@ -131,8 +134,8 @@ func (c *Client) open(endpoints ...string) (*conn, error) {
 				out.mu.Unlock()
 				return conn, err
 			}), grpc.WithChainUnaryInterceptor(failFast)},
-		DialTimeout:       c.config.Timeout,
-		DialKeepAliveTime: 15 * time.Second, DialKeepAliveTimeout: 10 * time.Second,
+		DialTimeout:       c.config.Factor.Times(c.config.Timeout),
+		DialKeepAliveTime: 15 * time.Second, DialKeepAliveTimeout: c.config.Factor.Times(10 * time.Second),
 		MaxUnaryRetries: 2,
 	})
 	if err != nil {
@@ -199,7 +202,7 @@ func (c *Client) Agreed(ctx context.Context) ([]Member, error) {
 
 // members returns the member list. Without options, the quorum confirms it.
 func (c *Client) members(ctx context.Context, from *conn, how ...clientv3.OpOption) ([]Member, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	ctx, cancel := wait.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 	answer, err := from.MemberList(ctx, how...)
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // This file compares the members' data. Raft does not: it takes two logs with the same index and term for equal.
@@ -44,7 +46,7 @@ type hash struct {
 // Compare hashes the data of the voting members that answer in s, at one revision. Writes, lag and compactions make
 // no difference. It changes nothing, but each member reads its whole database: twice, if they seem to differ.
 func (c *Client) Compare(ctx context.Context, s Status) (a Agreement) {
-	ctx, cancel := context.WithTimeout(ctx, compareLimit)
+	ctx, cancel := wait.WithTimeout(ctx, compareLimit)
 	defer cancel()
 	var all []*witness
 	for _, m := range s.Members {
@@ -190,7 +192,7 @@ func hashAll(ctx context.Context, group []*witness) []*witness {
 
 // revision returns a member's revision at a read through the quorum.
 func (c *Client) revision(ctx context.Context, w *witness) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	ctx, cancel := wait.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 	read, err := w.conn.Get(ctx, "health")
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // QuorumError is returned for a change of membership after which the members that answer would not
@@ -175,7 +177,7 @@ func (c *Client) changeMembers(ctx context.Context, s Status, do func(context.Co
 
 // permitted calls do if Config.Permit allows a change, under the deadline that Permit sets.
 func (c *Client) permitted(ctx context.Context, do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	ctx, cancel := wait.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 	if c.config.Permit != nil {
 		permitted, done, err := c.config.Permit(ctx)

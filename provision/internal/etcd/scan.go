@@ -7,6 +7,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 const (
@@ -20,7 +22,7 @@ const (
 // and how many keys there are in all.
 func (c *Client) KeysNotStarting(ctx context.Context, dir string, start []byte) (keys []string, all int, _ error) {
 	for from := dir; ; {
-		limited, cancel := context.WithTimeout(ctx, scanLimit)
+		limited, cancel := wait.WithTimeout(ctx, scanLimit)
 		page, err := c.all.Get(limited, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(dir)), clientv3.WithLimit(scanPage))
 		cancel()
 		if err != nil {

@@ -5,12 +5,14 @@ import (
 	"io"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Revision reads through the quorum, and returns the revision. The member that answers then knows all that was
 // confirmed before. It writes nothing, so it works while etcd is full.
 func (c *Client) Revision(ctx context.Context) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	ctx, cancel := wait.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 	answer, err := c.all.Get(ctx, "health", clientv3.WithKeysOnly())
 	if err != nil {

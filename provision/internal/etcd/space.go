@@ -10,6 +10,8 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // This file has the requests that give a full database room again.
@@ -79,7 +81,7 @@ func (c *Client) Serves(ctx context.Context, m Member) error {
 		return err
 	}
 	defer one.Close()
-	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	ctx, cancel := wait.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 	_, err = one.Get(ctx, "health")
 	return one.cause(err)
@@ -96,7 +98,7 @@ func (c *Client) rewrite(ctx context.Context, m Member, do func(context.Context,
 		return err
 	}
 	defer one.Close()
-	ctx, cancel := context.WithTimeout(ctx, rewriteLimit)
+	ctx, cancel := wait.WithTimeout(ctx, rewriteLimit)
 	defer cancel()
 	return one.cause(do(ctx, one))
 }

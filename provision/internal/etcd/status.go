@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // MemberStatus is the status of one member.
@@ -81,7 +83,7 @@ func (c *Client) readThroughQuorum(ctx context.Context, s Status) error {
 		return err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	ctx, cancel := wait.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 	if _, err := client.Get(ctx, "health"); err != nil {
 		return fmt.Errorf("etcd: read through the quorum: %w", client.cause(err))
@@ -108,7 +110,7 @@ func (c *Client) memberStatus(ctx context.Context, m Member) MemberStatus {
 		return out
 	}
 	start := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	ctx, cancel := wait.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 	one, err := c.open(m.ClientURLs[0])
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
 	"github.com/droverctl/drover/provision/internal/machine/listener"
 	"github.com/droverctl/drover/provision/internal/puppet"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan/report"
 )
 
@@ -69,6 +70,7 @@ func New(c *inventory.Cluster, o Options) *Fleet {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+	o.SSH.Factor = wait.Factor(c.TimeoutFactor)
 	// All connections share these caches.
 	o.SSH.Files, o.SSH.Jumps, o.SSH.Keys = &ssh.Files{}, &ssh.Jumps{}, &ssh.Keys{}
 	if c.SSH.ConfigFile != "" {

@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
 	"github.com/droverctl/drover/provision/internal/puppet/puppetdb"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // keysLimit is the timeout for fetching SSH host keys from PuppetDB. The connections to all hosts that have a
@@ -74,7 +75,7 @@ func (a *hostKeys) begin(ctx context.Context, certnames []string) {
 // ask runs the query q for the given certnames, and warns if it fails.
 func (a *hostKeys) ask(ctx context.Context, q *query, names []string) {
 	defer close(q.done)
-	ctx, cancel := context.WithTimeoutCause(ctx, keysLimit, fmt.Errorf("no answer within %s: %w", keysLimit, context.DeadlineExceeded))
+	ctx, cancel := wait.WithTimeoutCause(ctx, keysLimit, "no answer within")
 	defer cancel()
 	c, err := puppetdb.Of(ctx, a.settings, a.now)
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/fleet/lock"
 	"github.com/droverctl/drover/provision/internal/puppet"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan/report"
 )
 
@@ -72,7 +73,7 @@ func (p *PuppetAgents) Enable(ctx context.Context, name string) {
 	if !disabled {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, enableLimit)
+	ctx, cancel := wait.WithTimeout(ctx, enableLimit)
 	defer cancel()
 	// Claims returns a connection whose commands do not require the cluster-wide lock.
 	if err := puppet.Release(ctx, p.fleet.Claims(name), a, p.hold.Run.ID); err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/fleet/ssh"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // silenceLimit returns how long a worker may be unresponsive once all other hosts have answered, so that one dead
@@ -26,6 +27,7 @@ func silenceLimit(p ssh.Phase, asked bool) time.Duration {
 // timeouts aborts unresponsive hosts once they are the only ones pending.
 type timeouts struct {
 	essential map[string]bool // masters and BIG-IPs, which are never aborted
+	factor    wait.Factor     // stretches silenceLimit
 	quit      chan struct{}   // closed to stop the goroutine that checks the hosts
 	ended     chan struct{}   // closed when that goroutine has returned
 
@@ -47,6 +49,7 @@ type pendingHost struct {
 
 func (f *Fleet) newTimeouts() *timeouts {
 	t := &timeouts{essential: map[string]bool{}, quit: make(chan struct{}), ended: make(chan struct{}), awaited: map[*pendingHost]bool{}}
+	t.factor = wait.Factor(f.cluster.TimeoutFactor)
 	for _, m := range f.cluster.KubeMasters {
 		t.essential[m.Name] = true
 	}
@@ -109,7 +112,7 @@ func (v *pendingHost) asked(conn *ssh.Conn) {
 func (v *pendingHost) timeout(now time.Time) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	limit := silenceLimit(v.phase, v.conn != nil)
+	limit := v.of.factor.Times(silenceLimit(v.phase, v.conn != nil))
 	// In the phase Preparing, the delay is not the host's: drover waits for a jump host, a passphrase or a backoff.
 	if v.essential || v.phase == ssh.Preparing || now.Sub(v.lastActive) < limit {
 		return nil

@@ -105,7 +105,7 @@ func (o Hold) waitUntilIdle(ctx context.Context, h host.Reader, a Agent, now Sta
 	}
 	running := errors.New("is running")
 	err := wait.For(ctx, wait.Condition{
-		What: "Puppet's agent on " + h.Name() + " to end its run", Limit: o.Wait, Every: pollInterval,
+		What: "Puppet's agent on " + h.Name() + " to end its run", Limit: o.Wait, Given: true, Every: pollInterval,
 		Check: func(ctx context.Context) error {
 			l, err := Query(ctx, h, a, false)
 			if err != nil {

@@ -17,7 +17,7 @@ if [ -z "$lock" ] && usual; then
   word setting "agent_catalog_run_lockfile = $lock"
   word setting "agent_disabled_lockfile = $disabled"
 elif [ -z "$lock" ]; then
-  settings=$(timeout 60 "$puppet" config print --section agent certname client_datadir resourcefile agent_catalog_run_lockfile agent_disabled_lockfile </dev/null) ||
+  settings=$(timeout $((60 * ${DROVER_FACTOR:-1})) "$puppet" config print --section agent certname client_datadir resourcefile agent_catalog_run_lockfile agent_disabled_lockfile </dev/null) ||
     fail "puppet config print does not say where Puppet keeps its state"
   while IFS= read -r line; do
     word setting "$line"

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 )
 
@@ -14,8 +15,10 @@ import (
 type Condition struct {
 	// What completes the phrase "waiting for": "etcd to have a leader".
 	What string
-	// Limit is the maximum duration. It must be greater than 0.
+	// Limit is the maximum duration. It must be greater than 0. The context's Factor stretches it.
 	Limit time.Duration
+	// Given means that the operator has chosen Limit, so it is not stretched.
+	Given bool
 	// Every is the pause between two checks; 0 means half a second. The first pauses are shorter,
 	// so that a condition that is nearly met costs little time.
 	Every time.Duration
@@ -35,10 +38,15 @@ type TimeoutError struct {
 	What   string
 	Waited time.Duration
 	Last   error // the result of the last check
+	given  bool  // as Condition.Given
 }
 
 func (e *TimeoutError) Error() string {
-	return fmt.Sprintf("waited %s for %s: %v", e.Waited.Round(time.Second), e.What, e.Last)
+	text := fmt.Sprintf("waited %s for %s: %v", e.Waited.Round(time.Second), e.What, e.Last)
+	if e.given || diag.HasFix(text) {
+		return text
+	}
+	return diag.FixBelow.Join(text, host.SlowFix)
 }
 
 func (e *TimeoutError) Unwrap() error { return e.Last }
@@ -82,6 +90,9 @@ func For(ctx context.Context, c Condition, progress func(string)) error {
 	if c.Every <= 0 {
 		c.Every = 500 * time.Millisecond
 	}
+	if !c.Given {
+		c.Limit = Stretch(ctx, c.Limit)
+	}
 	c.Check = Unless(c.Obstacle, c.Check)
 	start := time.Now()
 	limited, cancel := context.WithTimeout(ctx, c.Limit)
@@ -116,7 +127,7 @@ func For(ctx context.Context, c Condition, progress func(string)) error {
 // ended returns the error for a condition that was not met: a timeout, or a canceled context.
 func ended(ctx context.Context, c Condition, waited time.Duration, last error) error {
 	if ctx.Err() == nil {
-		return &TimeoutError{What: c.What, Waited: waited, Last: last}
+		return &TimeoutError{What: c.What, Waited: waited, Last: last, given: c.Given}
 	}
 	return fmt.Errorf("stopped waiting for %s after %s (%v): %w",
 		c.What, waited.Round(time.Second), last, context.Cause(ctx))

@@ -91,7 +91,7 @@ func TestTimeoutSaysWhatHowLongAndWhy(t *testing.T) {
 		if !errors.As(err, &timeout) || !errors.Is(err, why) {
 			t.Fatalf("%T %v", err, err)
 		}
-		if got, want := err.Error(), "waited 1m30s for 2 nodes to be Ready: kube-node-1 is not Ready"; got != want {
+		if got, want := err.Error(), "waited 1m30s for 2 nodes to be Ready: kube-node-1 is not Ready\n  fix: "+host.SlowFix; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	})

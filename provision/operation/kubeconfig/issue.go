@@ -18,6 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Issue returns a new kubeconfig. It is secret: it contains a new key and a client certificate. Issue connects
@@ -132,7 +133,7 @@ func probeMasters(ctx context.Context, s observed.Source) (map[string]probe.Snap
 		}
 		// This master alone shows that the cluster exists, so stop waiting for the others soon.
 		if v, err := identity.Of(s.Cluster, map[string]probe.Snapshot{h.Name(): snap}); err == nil && v.Phase == identity.Existing {
-			time.AfterFunc(othersLimit, enough)
+			time.AfterFunc(wait.Stretch(ctx, othersLimit), enough)
 		}
 		mu.Lock()
 		defer mu.Unlock()

@@ -1,6 +1,7 @@
 package rotate
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -46,9 +47,10 @@ func (s *stage) once(name, outcome string, do func(context.Context, resource.Env
 	s.then(resource.Once(plan.NewID(plan.ClusterHost, "rotation", name), plan.State{name: "not yet"}, plan.State{name: outcome}, nil, do))
 }
 
-// await repeats check, with a client of a ready API server, until it returns nil.
-func await(ctx context.Context, w resource.Env, what string, limit time.Duration, check func(context.Context, *kube.Client) error) error {
-	return wait.For(ctx, wait.Condition{What: what, Limit: limit, Every: 2 * time.Second, Obstacle: w.NoWrites, Check: w.Cluster.WithAPI(check)}, w.Waiting)
+// await repeats check, with a client of a ready API server, until it returns nil. given is the operator's limit, or
+// 0 for askLimit.
+func await(ctx context.Context, w resource.Env, what string, given time.Duration, check func(context.Context, *kube.Client) error) error {
+	return wait.For(ctx, wait.Condition{What: what, Limit: cmp.Or(given, askLimit), Given: given > 0, Every: 2 * time.Second, Obstacle: w.NoWrites, Check: w.Cluster.WithAPI(check)}, w.Waiting)
 }
 
 func (s *stage) restartPods(r *kube.Restart, count int) {
@@ -81,7 +83,7 @@ func (s *stage) planChecks() {
 		}
 	case moment{trust.CA, trust.Trusted}:
 		s.once("namespaces", "give new pods both CAs", func(ctx context.Context, w resource.Env) error {
-			return await(ctx, w, "all namespaces to have the new CA", askLimit, func(ctx context.Context, api *kube.Client) error {
+			return await(ctx, w, "all namespaces to have the new CA", 0, func(ctx context.Context, api *kube.Client) error {
 				return api.RootCAPublished(ctx, s.bundle.Trusted(pki.ClusterCA))
 			})
 		})
@@ -90,7 +92,7 @@ func (s *stage) planChecks() {
 	case moment{trust.CA, trust.Dropped}:
 		s.once("kubeconfigs", "those of the old CA are not listed", s.forgetKubeconfigs)
 		s.once("extensions", "accept only the new CAs", func(ctx context.Context, w resource.Env) error {
-			return await(ctx, w, "the API to accept the CAs for extension API servers", askLimit, func(ctx context.Context, api *kube.Client) error {
+			return await(ctx, w, "the API to accept the CAs for extension API servers", 0, func(ctx context.Context, api *kube.Client) error {
 				return api.SetExtensionCAs(ctx, s.bundle.Trusted(pki.ClusterCA), s.bundle.Trusted(pki.FrontProxyCA))
 			})
 		})
@@ -161,7 +163,7 @@ func (s *stage) planSnapshots() {
 }
 
 func (s *stage) checkTokenSecrets(ctx context.Context, w resource.Env) error {
-	return await(ctx, w, "the API to list the Secrets with tokens", askLimit, func(ctx context.Context, api *kube.Client) error {
+	return await(ctx, w, "the API to list the Secrets with tokens", 0, func(ctx context.Context, api *kube.Client) error {
 		old, err := api.TokenSecrets(ctx, s.at.Since)
 		if len(old) > 0 {
 			return wait.Permanent(fmt.Errorf("the old key stays, because these Secrets have tokens of it that never expire: %s. "+
@@ -174,7 +176,7 @@ func (s *stage) checkTokenSecrets(ctx context.Context, w resource.Env) error {
 // forgetKubeconfigs deletes the bindings of the kubeconfigs that have ended with the old CA.
 func (s *stage) forgetKubeconfigs(ctx context.Context, w resource.Env) error {
 	issuer := s.bundle.Authority(pki.ClusterCA).Describe().KeyID
-	return await(ctx, w, "the API to delete the bindings of old kubeconfigs", askLimit, func(ctx context.Context, api *kube.Client) error {
+	return await(ctx, w, "the API to delete the bindings of old kubeconfigs", 0, func(ctx context.Context, api *kube.Client) error {
 		all, err := access.List(ctx, api)
 		if err != nil {
 			return err
@@ -254,7 +256,7 @@ func (s *stage) planAdvance() {
 
 func (s *stage) advance(ctx context.Context, w resource.Env) (*trust.Bundle, error) {
 	var now time.Time
-	err := await(ctx, w, "the API server's time", askLimit, func(ctx context.Context, api *kube.Client) (err error) {
+	err := await(ctx, w, "the API server's time", 0, func(ctx context.Context, api *kube.Client) (err error) {
 		now, err = api.Now(ctx)
 		return err
 	})

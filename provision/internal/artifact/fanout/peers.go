@@ -17,6 +17,7 @@ import (
 
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/machine/listener"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 var (
@@ -189,7 +190,7 @@ func (p *Peers) End(ctx context.Context) error {
 	keepers := p.mayServe
 	p.mayServe = map[string]host.Writer{}
 	p.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*endLimit)
+	ctx, cancel := wait.WithTimeout(context.WithoutCancel(ctx), 2*endLimit)
 	defer cancel()
 	script := host.Whole(host.Header("fan-out end", [][2]string{{"unit", p.unit()}, {"copies", p.copies()}, {"dir", p.conf.Dir}}...) + endScript)
 	var g errgroup.Group

@@ -1,13 +1,13 @@
 # Several releases may be installed at once. One script starts the server and the others wait
 # for it, because downloads start as soon as a copy is announced.
-moments='1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20'
 serve() {
   if mkdir "$copies/serving" 2>/dev/null; then
     begin && : >"$copies/serving/ready" && return
     rm -rf -- "$copies/serving"
     return 1
   fi
-  for i in $moments $moments $moments; do
+  i=$((60 * ${DROVER_FACTOR:-1}))
+  while [ $((i -= 1)) -ge 0 ]; do
     [ ! -e "$copies/serving/ready" ] || return 0
     [ -d "$copies/serving" ] || break
     sleep 0.1
@@ -41,9 +41,10 @@ exec systemd-socket-activate --accept --inetd -l "$at" sh "$copies/serving/answe
 LISTEN
   [ "$sshd" ] || seconds=$alone
   systemd-run --quiet --collect --unit="$unit" --description="Share releases with other hosts for drover" --property=User=nobody --property=NoNewPrivileges=yes \
-    --property=TasksMax=64 --property=RuntimeMaxSec="$seconds" --property=ExecStopPost="+/bin/rm -rf $copies" --property=ExecStopPost="-+/bin/rmdir ${copies%/*}" \
+    --property=TasksMax=64 --property=RuntimeMaxSec=$((seconds * ${DROVER_FACTOR:-1})) --property=ExecStopPost="+/bin/rm -rf $copies" --property=ExecStopPost="-+/bin/rmdir ${copies%/*}" \
     sh "$copies/serving/listen" "$copies" "$nonce" "$at" "$sshd" || return
-  for i in $moments; do
+  i=$((20 * ${DROVER_FACTOR:-1}))
+  while [ $((i -= 1)) -ge 0 ]; do
     listens "$socket" && return 0
     sleep 0.1
   done

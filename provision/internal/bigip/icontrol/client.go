@@ -37,6 +37,8 @@ type Config struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// RetryPause is the time between the attempts of a read. Zero: 200 ms.
 	RetryPause time.Duration
+	// Factor stretches the time limits.
+	Factor wait.Factor
 	// Now is the clock by which tokens age. Nil: time.Now.
 	Now func() time.Time
 }
@@ -61,18 +63,18 @@ func New(config Config) (*Client, error) {
 		return nil, fmt.Errorf("%s: %w", address.Host, err)
 	}
 	if config.Dial == nil {
-		config.Dial = (&net.Dialer{Timeout: connectTimeout}).DialContext
+		config.Dial = (&net.Dialer{Timeout: config.Factor.Times(connectTimeout)}).DialContext
 	}
 	if config.Now == nil {
 		config.Now = time.Now
 	}
 	config.RetryPause = cmp.Or(config.RetryPause, 200*time.Millisecond)
 	return &Client{config: config, host: address.Host, session: session{turn: wait.NewMutex()}, http: &http.Client{
-		Timeout: requestTimeout,
+		Timeout: config.Factor.Times(requestTimeout),
 		// A redirect would carry the token or the password elsewhere.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DialContext: config.Dial, TLSClientConfig: secure, TLSHandshakeTimeout: 10 * time.Second,
+			DialContext: config.Dial, TLSClientConfig: secure, TLSHandshakeTimeout: config.Factor.Times(10 * time.Second),
 			MaxConnsPerHost: connections, MaxIdleConnsPerHost: connections,
 			IdleConnTimeout: 3 * time.Second, // before the device's web server closes them under a write
 		},

@@ -104,7 +104,7 @@ func (c *Client) Close(ctx context.Context) {
 	}
 	defer s.turn.Unlock()
 	if s.token != "" {
-		ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+		ctx, cancel := wait.WithTimeout(ctx, connectTimeout)
 		defer cancel()
 		_ = c.send(ctx, http.MethodDelete, "shared/authz/tokens/"+s.token, s.token, nil, nil)
 		s.token, s.until = "", time.Time{}

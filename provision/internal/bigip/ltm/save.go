@@ -134,7 +134,7 @@ func (b *Balancer) handOver(ctx context.Context, former *icontrol.Client) {
 	unsynced := b.backlog.unsynced
 	b.backlog.unsaved = b.backlog.unsaved || unsynced
 	b.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, handOverTime)
+	ctx, cancel := wait.WithTimeout(ctx, handOverTime)
 	defer cancel()
 	for pause := 10 * time.Millisecond; unsynced; pause *= 2 {
 		if synced, err := syncGroup(ctx, former); synced || err != nil {

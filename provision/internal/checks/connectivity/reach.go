@@ -17,6 +17,7 @@ import (
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/checks/preflight"
 	"github.com/droverctl/drover/provision/internal/machine/listener"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Host opens TCP connections that originate on a remote host, through its sshd's TCP forwarding.
@@ -135,7 +136,7 @@ func (l *tester) stopListeners(ctx context.Context, listeners []tempListener) er
 
 // try tests the links concurrently.
 func (l *tester) try(ctx context.Context, links []preflight.Link) []preflight.Attempt {
-	ctx, cancel := context.WithTimeoutCause(ctx, totalLimit, fmt.Errorf("trying all ports took more than %s", totalLimit))
+	ctx, cancel := wait.WithTimeoutCause(ctx, totalLimit, "trying all ports took more than")
 	defer cancel()
 	out := make([]preflight.Attempt, len(links))
 	var g errgroup.Group
@@ -177,7 +178,7 @@ func try(ctx context.Context, dial func(ctx context.Context, network, addr strin
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}
-	limited, cancel := context.WithTimeout(ctx, connectLimit)
+	limited, cancel := wait.WithTimeout(ctx, connectLimit)
 	defer cancel()
 	conn, err := dial(limited, "tcp", at.String())
 	var tunnelErr *host.TunnelError

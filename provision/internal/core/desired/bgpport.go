@@ -133,7 +133,7 @@ func (p *blockage) explain(ctx context.Context, w resource.Env, found []bgp.Find
 		return findingsError(found)
 	}
 	err := errors.New(strings.Join(slices.Concat(p.words, findingTexts(found)), "; "))
-	if !p.from.IsZero() && now.Sub(p.from) >= blockedFor {
+	if !p.from.IsZero() && now.Sub(p.from) >= wait.Stretch(ctx, blockedFor) {
 		p.from = now // if the test is inconclusive, it is repeated later
 		if p.bothWays(ctx, w, down) {
 			return wait.Permanent(err)

@@ -76,7 +76,7 @@ func waitForReplicas(ctx context.Context, check func(context.Context) error) err
 		if err != nil && !errors.Is(err, cluster.ErrOutOfService) {
 			needed = err
 		}
-		if err != nil && needed != nil && time.Since(start) >= recoveryLimit {
+		if err != nil && needed != nil && time.Since(start) >= wait.Stretch(ctx, recoveryLimit) {
 			return wait.Permanent(needed)
 		}
 		return err

@@ -24,6 +24,7 @@ var others = map[string]string{
 	"cluster.kubernetes":                `"1.37.1"`,
 	"cluster.certificate_lifetime":      `"12m"`,
 	"cluster.expose_metrics":            `true`,
+	"cluster.timeout_factor":            `4`,
 	"cluster.api.endpoint":              `"k8s.example.net:6443"`,
 	"artifacts.mirror":                  `"http://mirror.example.net"`,
 	"artifacts.registry":                `"registry.example.net"`,

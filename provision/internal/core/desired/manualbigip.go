@@ -59,7 +59,7 @@ func (b *builder) session(h inventory.Host, f5 inventory.BigIP, needs []plan.ID)
 			told := false
 			err = wait.For(ctx, wait.Condition{
 				What:  fmt.Sprintf("%s to see its session with %s", h.Name, f5.Name),
-				Limit: f5.Wait.Duration(), Every: 3 * time.Second,
+				Limit: f5.Wait.Duration(), Given: true, Every: 3 * time.Second,
 				Check: func(ctx context.Context) error {
 					state, err := established(ctx, shell, f5)
 					switch {

@@ -238,7 +238,7 @@ func (r *run) execute(n *node) report.Outcome {
 		}
 		r.skipDependents(c, err)
 		// Add diagnostics such as logs only now, so that the errors of skipped changes do not repeat them.
-		err = resource.Explained(r.context(c.ID), r.Resources[c.ID], r.Env, err)
+		err = resource.Explained(r.context(c.ID), r.Resources[c.ID], r.Env, host.WithSlowFix(err))
 		r.emit(report.Event{Kind: kind, ID: c.ID, Action: c.Action, Err: err, Took: took})
 		return report.Outcome{Change: c, Kind: kind, Err: err, Took: took}
 	}

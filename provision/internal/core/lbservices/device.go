@@ -17,6 +17,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
 	"github.com/droverctl/drover/provision/plan"
 )
@@ -64,7 +65,7 @@ func ReadAll(ctx context.Context, masters cluster.Masters, devices []lbconfig.De
 // Read asks a device what it has for the cluster with this UID. It changes nothing. Its error names the device and a
 // fix.
 func Read(ctx context.Context, masters cluster.Masters, d lbconfig.Device, uid string) (held Held, err error) {
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := wait.WithTimeout(ctx, readLimit)
 	defer cancel()
 	err = with(ctx, masters, d, uid, func(b *ltm.Balancer) error {
 		err := b.Load(ctx)
@@ -78,7 +79,7 @@ func Read(ctx context.Context, masters cluster.Masters, d lbconfig.Device, uid s
 func with(ctx context.Context, masters cluster.Masters, d lbconfig.Device, uid string, do func(*ltm.Balancer) error) error {
 	var units []*icontrol.Client
 	for _, u := range d.Units {
-		client, err := icontrol.New(icontrol.Config{URL: u.URL, User: u.User, Password: u.Password, CA: u.CA, Dial: through(masters)})
+		client, err := icontrol.New(icontrol.Config{URL: u.URL, User: u.User, Password: u.Password, CA: u.CA, Dial: through(masters), Factor: wait.FactorOf(ctx)})
 		if err != nil {
 			return fmt.Errorf("%s: %w", d.Name, err)
 		}
@@ -96,7 +97,7 @@ func through(masters cluster.Masters) func(ctx context.Context, network, address
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		err := errors.New("no master is connected")
 		for _, m := range masters {
-			try, cancel := context.WithTimeout(ctx, dialLimit)
+			try, cancel := wait.WithTimeout(ctx, dialLimit)
 			conn, why := m.Dial(try, network, address)
 			cancel()
 			if why == nil {
@@ -151,7 +152,7 @@ func Removed(d lbconfig.Device, uid string, needs []plan.ID) Removal {
 			return plan.State{"services": "none, but that may not be saved"}, nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
-			ctx, cancel := context.WithTimeout(ctx, removeLimit)
+			ctx, cancel := wait.WithTimeout(ctx, removeLimit)
 			defer cancel()
 			return with(ctx, w.Cluster.Masters, d, uid, func(b *ltm.Balancer) error {
 				err := b.RemoveAll(ctx)

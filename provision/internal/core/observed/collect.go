@@ -17,6 +17,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -148,6 +149,7 @@ func (c *collector) own() map[string]probe.Snapshot {
 // Access returns an unopened cluster client that tunnels through those of the masters that are connected.
 func (s Source) Access(keys *trust.Bundle, masters []inventory.Host) *cluster.Client {
 	a := &cluster.Client{Port: uint16(s.Cluster.API.Port), Bundle: keys, Now: s.Now, Permit: s.Permit} //nolint:gosec // a validated port
+	a.Factor = wait.Factor(s.Cluster.TimeoutFactor)
 	for _, m := range masters {
 		if s.Fleet.Connected(m.Name) {
 			a.Masters = append(a.Masters, cluster.Master{Name: m.Name, Address: m.Address, Dial: s.Fleet.Reader(m.Name).DialContext})

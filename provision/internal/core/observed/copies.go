@@ -172,7 +172,7 @@ const lookLimit = 10 * time.Second
 // and the default ones are tried. The probe of a known copy is empty.
 func (c *collector) lookAt(ctx context.Context, s suspect, at netip.Addr) (snap probe.Snapshot, err error) {
 	look := func(h inventory.Host) (probe.Snapshot, error) {
-		ctx, cancel := context.WithTimeout(ctx, lookLimit)
+		ctx, cancel := wait.WithTimeout(ctx, lookLimit)
 		defer cancel()
 		r, err := c.Fleet.Connect(ctx, h)
 		if err != nil {
@@ -258,7 +258,7 @@ func (c *collector) otherHeartbeats(ctx context.Context, s suspect) string {
 		return h.Renewed, err
 	}
 	before, err := last()
-	slept := wait.Sleep(ctx, heartbeatLimit)
+	slept := wait.Sleep(ctx, wait.Stretch(ctx, heartbeatLimit))
 	after, again := last()
 	if err := cmp.Or(err, slept, again); err != nil {
 		return "its heartbeats could not be read: " + err.Error()

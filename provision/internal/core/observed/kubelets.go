@@ -12,6 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Kubelets is what the API shows of the kubelets' certificates and logs. It is read only with Request.Health.
@@ -49,9 +50,9 @@ func (c *collector) askKubelets(ctx context.Context, access *cluster.Client) (ou
 	}
 	limit := logsLimit
 	if end, ok := ctx.Deadline(); ok { // leave time for the rest of the command
-		limit = min(limit, time.Until(end)/2)
+		limit = min(limit, time.Until(end)/2/time.Duration(wait.FactorOf(ctx)))
 	}
-	trying, cancel := context.WithTimeout(ctx, limit)
+	trying, cancel := wait.WithTimeout(ctx, limit)
 	defer cancel()
 	go func() {
 		select {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 )
 
@@ -51,7 +52,7 @@ func readCurrent(ctx context.Context, edits []edit, reader func(string) host.Rea
 			paths[e.file.Host] = append(paths[e.file.Host], e.file.Path)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	ctx, cancel := wait.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	contents := map[string]string{}
 	var mu sync.Mutex

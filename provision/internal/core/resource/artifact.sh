@@ -9,7 +9,7 @@ fetch() {
     rm -f ../.sent # of an earlier run
     command -v curl >/dev/null || { echo "curl is not installed on this host" >&2; exit 127; }
     # A host that sends too slowly is replaced by another one.
-    curl --fail --silent --show-error --noproxy '*' --connect-timeout 5 --speed-limit 10000 --speed-time 30 --output .download "$peer_url" || {
+    curl --fail --silent --show-error --noproxy '*' --connect-timeout $((5 * ${DROVER_FACTOR:-1})) --speed-limit 10000 --speed-time $((30 * ${DROVER_FACTOR:-1})) --output .download "$peer_url" || {
       code=$?
       [ "$code" -ne 23 ] || exit 23 # the disk of this host is full, which is not the sender's fault
       echo "$url: cannot get the copy from $peer" >&2
@@ -18,7 +18,7 @@ fetch() {
   elif [ "$sent" ]; then
     mv -T ../.sent .download
   else
-    curl --fail --silent --show-error --location --connect-timeout 10 --retry 3 --output .download "$url"
+    curl --fail --silent --show-error --location --connect-timeout $((10 * ${DROVER_FACTOR:-1})) --retry 3 --output .download "$url"
   fi
 }
 

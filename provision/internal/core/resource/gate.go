@@ -51,7 +51,7 @@ const checkLimit = 15 * time.Second
 
 // Observe returns whether the condition is met, and if not, why.
 func (g Gate) Observe(ctx context.Context, seen Observation) (plan.State, error) {
-	ctx, cancel := context.WithTimeout(ctx, checkLimit)
+	ctx, cancel := wait.WithTimeout(ctx, checkLimit)
 	defer cancel()
 	err := g.Check(ctx, seen.Cluster)
 	switch {

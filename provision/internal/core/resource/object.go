@@ -167,10 +167,10 @@ func applyWithRetry(ctx context.Context, what string, apply func(context.Context
 	return wait.For(ctx, wait.Condition{
 		What: "the API to accept " + what, Limit: addressLimit, Every: 200 * time.Millisecond,
 		Check: func(ctx context.Context) error {
-			try, cancel := context.WithTimeout(ctx, applyLimit)
+			try, cancel := wait.WithTimeout(ctx, applyLimit)
 			defer cancel()
 			err := apply(try)
-			if err != nil && time.Since(start) >= applyLimit && !addressTaken(err) {
+			if err != nil && time.Since(start) >= wait.Stretch(ctx, applyLimit) && !addressTaken(err) {
 				return wait.Permanent(err)
 			}
 			return err

@@ -9,12 +9,12 @@ trap unmask EXIT
 for s in $services; do systemctl mask --quiet --runtime "$s"; done
 with_apt() {
   DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends \
-    -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install -- $packages </dev/null
+    -o DPkg::Lock::Timeout=$((300 * ${DROVER_FACTOR:-1})) -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install -- $packages </dev/null
 }
 with_dnf() { dnf -q -y "$@" --setopt=install_weak_deps=False install -- $rpms </dev/null 2>&1 >/dev/null; }
 # Unlike an installation, an update does not wait for another one, as at a machine's first boot.
 update() {
-  tries=60
+  tries=$((60 * ${DROVER_FACTOR:-1}))
   until said=$(LC_ALL=C apt-get -q update </dev/null 2>&1 >/dev/null); do
     case $said in
     *"Could not get lock"*) tries=$((tries - 1)) ;;

@@ -17,8 +17,8 @@ trap 'exit 74' HUP INT TERM PIPE
 # After it has read through the quorum it knows all that was confirmed before.
 # (etcdctl's own check of an etcd's health would fail where there is no room to write, which
 # is when a snapshot is wanted most.)
-said=$(ctl --command-timeout=10s get --keys-only health 2>&1) || die "a read through etcd's quorum failed: $said"
-said=$(ctl --command-timeout=10s endpoint status -w json) || die "its etcd does not tell its revision"
+said=$(ctl --command-timeout=$((10 * ${DROVER_FACTOR:-1}))s get --keys-only health 2>&1) || die "a read through etcd's quorum failed: $said"
+said=$(ctl --command-timeout=$((10 * ${DROVER_FACTOR:-1}))s endpoint status -w json) || die "its etcd does not tell its revision"
 least=$(printf '%s\n' "$said" | revision)
 [ -n "$least" ] || die "its etcd does not tell its revision"
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Request holds the parameters for acquiring the cluster lock. A drover run acquires it by writing a claim
@@ -151,7 +152,7 @@ func (f Fleet) withdraw(ctx context.Context, replies []reply, c call) {
 			to = append(to, r.conn)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callLimit)
+	ctx, cancel := wait.WithTimeout(context.WithoutCancel(ctx), callLimit)
 	defer cancel()
 	f.askAll(ctx, to, c)
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Lease is a run's time-limited hold on the cluster-wide lock. It is backed by claims, which are lock files on a
@@ -238,7 +240,7 @@ func (l *Lease) Release(ctx context.Context) {
 	l.once.Do(func() {
 		l.StopRenewal()
 		l.lose(&LostError{Why: "it was released"}) // stop writes before another run can acquire it
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callLimit)
+		ctx, cancel := wait.WithTimeout(context.WithoutCancel(ctx), callLimit)
 		defer cancel()
 		l.fleet.askAll(ctx, l.masters, call{verb: "release", epoch: l.Epoch, claim: l.Claim})
 	})

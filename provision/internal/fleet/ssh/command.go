@@ -56,6 +56,9 @@ func (c *Conn) invoke(argv []string) invocation {
 			words = append(words, "sudo", "-S", "-p", v.prompt, "--")
 		}
 	}
+	if f := c.opts.Factor; f > 1 {
+		script = strings.Replace(script, prepare, fmt.Sprintf("export DROVER_FACTOR=%d; %s", f, prepare), 1)
+	}
 	words = append(words, "sh", "-c", script, v.marker)
 	for _, w := range argv {
 		words = append(words, escape(w))

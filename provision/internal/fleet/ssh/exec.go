@@ -77,10 +77,7 @@ func (c *Conn) exec(ctx context.Context, t task) (host.Result, error) {
 
 // execWithTimeout runs a command until it exits, its time limit passes or ctx ends.
 func (c *Conn) execWithTimeout(ctx context.Context, t task, moved *traffic) (host.Result, error) {
-	limit := t.Limit
-	if limit == 0 {
-		limit = defaultLimit
-	}
+	limit := c.opts.Factor.Times(cmp.Or(t.Limit, defaultLimit))
 	op := "running " + t.text
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("timed out after %s: %w", limit, context.DeadlineExceeded))
 	defer cancel()
@@ -101,6 +98,7 @@ func (c *Conn) execWithTimeout(ctx context.Context, t task, moved *traffic) (hos
 	}
 	c.execs.Add(1)
 	p := newProcess(c.invoke(t.Argv), c.password, t.Stdin)
+	p.sudoLimit = c.opts.Factor.Times(sudoLimit)
 	p.out.text = *bytes.NewBuffer(t.Buffer[:0])
 	p.hold, p.out.linePrefix, p.out.onLine = t.hold, t.linePrefix, t.onLine
 	p.moved, p.out.received, p.err.received = moved, &moved.received, &moved.received

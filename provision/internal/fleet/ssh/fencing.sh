@@ -12,7 +12,7 @@ if [ ! -e "$d/$e.alone" ]; then
 		case $i in
 		0) kill -TERM $p 2>/dev/null ;;
 		[1-9]) sleep 0.1 ;;
-		50) echo "what an earlier run of drover does here does not end, not even by SIGKILL: processes" $p >&2; exit 74 ;;
+		"$((50 * ${DROVER_FACTOR:-1}))") echo "what an earlier run of drover does here does not end, not even by SIGKILL: processes" $p >&2; exit 74 ;;
 		*) kill -KILL $p 2>/dev/null; sleep 0.1 ;;
 		esac
 		i=$((i + 1)) p=$(old; old)

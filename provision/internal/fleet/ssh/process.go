@@ -28,6 +28,7 @@ type process struct {
 	hold     <-chan struct{} // if set, stdin stays open until this is closed
 	moved    *traffic
 	canceler
+	sudoLimit time.Duration
 }
 
 // traffic counts a command's bytes. The counters are atomic because a canceled command may still update them.
@@ -98,7 +99,7 @@ func (l *canceler) abort() {
 // authenticate sends the password when sudo prompts for it. Without a prompt it would be ordinary input, which sudo may log. It
 // reports whether the command has started.
 func (p *process) authenticate(in io.Writer) bool {
-	slow := time.NewTimer(sudoLimit)
+	slow := time.NewTimer(p.sudoLimit)
 	defer slow.Stop()
 	for asked := p.asked; ; {
 		select {

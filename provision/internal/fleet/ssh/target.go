@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/user"
 	"time"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Become is the method of becoming root on a host.
@@ -77,6 +79,8 @@ type Options struct {
 	KeepAliveInterval time.Duration // 15 s when 0
 	KeepAliveCount    int           // silent intervals until a connection is dead; 3 when 0
 	StallTimeout      time.Duration // how long an upload may make no progress; 60 s when 0
+	// Factor stretches these defaults and the limits of commands. Scripts get it as DROVER_FACTOR.
+	Factor wait.Factor
 
 	// Files caches local SSH files. If it is nil, they are read for each host.
 	Files *Files
@@ -115,19 +119,19 @@ func (o Options) withDefaults() Options {
 		o.AgentSocket = os.Getenv("SSH_AUTH_SOCK")
 	}
 	if o.DialTimeout == 0 {
-		o.DialTimeout = 20 * time.Second
+		o.DialTimeout = o.Factor.Times(20 * time.Second)
 	}
 	if o.BusyTimeout == 0 {
-		o.BusyTimeout = time.Minute
+		o.BusyTimeout = o.Factor.Times(time.Minute)
 	}
 	if o.KeepAliveInterval == 0 {
 		o.KeepAliveInterval = 15 * time.Second
 	}
 	if o.KeepAliveCount == 0 {
-		o.KeepAliveCount = 3
+		o.KeepAliveCount = 3 * max(int(o.Factor), 1)
 	}
 	if o.StallTimeout == 0 {
-		o.StallTimeout = time.Minute
+		o.StallTimeout = o.Factor.Times(time.Minute)
 	}
 	return o
 }

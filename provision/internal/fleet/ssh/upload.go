@@ -68,7 +68,8 @@ func (w *Writer) withStagingDir(ctx context.Context, path string, use func(dir s
 	}
 	kept, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	late := time.AfterFunc(defaultLimit, func() { cancel(fmt.Errorf("no directory within %s", defaultLimit)) })
+	limit := w.opts.Factor.Times(defaultLimit)
+	late := time.AfterFunc(limit, func() { cancel(fmt.Errorf("no directory within %s", limit)) })
 	defer late.Stop()
 	go func() {
 		_, err := w.change(kept, keeper)
@@ -86,7 +87,7 @@ func (w *Writer) withStagingDir(ctx context.Context, path string, use func(dir s
 		return err
 	}
 	close(over)
-	stuck := time.AfterFunc(defaultLimit, func() { cancel(fmt.Errorf("its directory is not removed within %s", defaultLimit)) })
+	stuck := time.AfterFunc(limit, func() { cancel(fmt.Errorf("its directory is not removed within %s", limit)) })
 	defer stuck.Stop()
 	end := <-ended
 	var failed *host.ExitError

@@ -13,6 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // ErrNoCluster is returned for requests that are made before the cluster exists. See Client.Open.
@@ -34,6 +35,7 @@ type Client struct {
 	Port    uint16        // of the API servers
 	Bundle  *trust.Bundle // the cluster's CAs, from which drover gets its client certificates
 	Now     func() time.Time
+	Factor  wait.Factor // stretches the time limits of connections
 	// Permit is called before each write, and may refuse the write or set its deadline. nil permits all writes.
 	Permit func(context.Context) (context.Context, context.CancelFunc, error)
 
@@ -112,7 +114,7 @@ func (a *Client) Ready(ctx context.Context, master string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, readyLimit)
+	ctx, cancel := wait.WithTimeout(ctx, readyLimit)
 	defer cancel()
 	if err := c.Ready(ctx); err != nil {
 		return fmt.Errorf("kube-apiserver on %s: %w", master, err)
@@ -165,7 +167,7 @@ func (a *Client) APIOf(_ context.Context, master string) (*kube.Client, error) {
 	c, err := kube.Connect(kube.Config{
 		Server: "https://" + netip.AddrPortFrom(m.Address, a.Port).String(),
 		CA:     a.Bundle.Trusted(pki.ClusterCA), ClientCert: cert, ClientKey: key,
-		Dial: m.Dial, Permit: a.Permit,
+		Dial: m.Dial, Permit: a.Permit, Factor: a.Factor,
 	})
 	if err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ import (
 
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // etcdPort is etcd's client port.
@@ -68,7 +69,7 @@ func (m Master) EtcdFull(ctx context.Context, keys *trust.Bundle, now time.Time)
 
 // askEtcdHealth requests /health with a query, and returns the reason if the member is not healthy.
 func (m Master) askEtcdHealth(ctx context.Context, keys *trust.Bundle, now time.Time, query string) error {
-	ctx, cancel := context.WithTimeout(ctx, readyLimit)
+	ctx, cancel := wait.WithTimeout(ctx, readyLimit)
 	defer cancel()
 	cert, key, err := keys.Access(pki.EtcdCA, now)
 	if err != nil {

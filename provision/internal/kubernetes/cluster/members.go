@@ -31,7 +31,7 @@ func (a *Client) Etcd() (*etcd.Client, error) {
 	}
 	return etcd.Connect(etcd.Config{
 		Endpoints: endpoints, CA: a.Bundle.Trusted(pki.EtcdCA), Cert: cert, Key: key, Dial: a.Masters.dialMember, Timeout: readyLimit,
-		Permit: a.root().Permit,
+		Permit: a.root().Permit, Factor: a.root().Factor,
 	})
 }
 

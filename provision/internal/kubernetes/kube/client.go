@@ -17,6 +17,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // FieldManager is the name under which drover sets fields. The API records it in managedFields.
@@ -43,6 +45,8 @@ type Config struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Timeout limits one request; 0 means 30 seconds.
 	Timeout time.Duration
+	// Factor stretches the time limits.
+	Factor wait.Factor
 	// Permit is called before each write, and may refuse the write or set its deadline. nil permits all writes.
 	Permit Permit
 	// Warn receives the API's warnings, such as deprecations. It may be nil.
@@ -73,12 +77,12 @@ func Connect(c Config) (*Client, error) {
 	}
 	transport := &http.Transport{
 		TLSClientConfig:     tlsConfig,
-		TLSHandshakeTimeout: 10 * time.Second,
+		TLSHandshakeTimeout: c.Factor.Times(10 * time.Second),
 		DialContext:         c.Dial,
 		ForceAttemptHTTP2:   true,
 		IdleConnTimeout:     90 * time.Second,
 		// Pings detect a connection that died inside an SSH tunnel.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second, PingTimeout: 10 * time.Second},
+		HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second, PingTimeout: c.Factor.Times(10 * time.Second)},
 	}
 	if c.Timeout <= 0 {
 		c.Timeout = 30 * time.Second
@@ -100,7 +104,7 @@ func Connect(c Config) (*Client, error) {
 	if c.Permit != nil {
 		wrapped = permitted{wrapped, c.Permit}
 	}
-	return newClient(config, &http.Client{Transport: wrapped, Timeout: c.Timeout}, transport)
+	return newClient(config, &http.Client{Transport: wrapped, Timeout: c.Factor.Times(c.Timeout)}, transport)
 }
 
 // newClient creates all typed and untyped clients over one connection.

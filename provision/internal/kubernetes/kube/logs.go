@@ -42,7 +42,7 @@ const (
 func (c *Client) TryLogs(ctx context.Context, node string) LogsFailure {
 	const name = "calico-node"
 	pods := c.typed.CoreV1().Pods(metav1.NamespaceSystem)
-	listing, cancel := context.WithTimeout(ctx, logsLimit)
+	listing, cancel := wait.WithTimeout(ctx, logsLimit)
 	defer cancel()
 	// With version 0, the API server answers from its cache, which has an index of nodes.
 	list, err := pods.List(listing, metav1.ListOptions{LabelSelector: "k8s-app=" + name, FieldSelector: "spec.nodeName=" + node, ResourceVersion: "0"})
@@ -65,7 +65,7 @@ func lastingFailure(ctx context.Context, pause time.Duration, try func(context.C
 		if last != before { // this attempt decides, so a busy node gets more time
 			limit *= 2
 		}
-		one, cancel := context.WithTimeout(ctx, limit)
+		one, cancel := wait.WithTimeout(ctx, limit)
 		failure := logsFailure(try(one))
 		cancel()
 		if failure == "" || ctx.Err() != nil {

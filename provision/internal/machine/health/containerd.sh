@@ -4,7 +4,7 @@ timeout "$seconds" sh -c 'while "$0" --address "$1" version >/dev/null; code=$?;
   "$ctr" "$socket" </dev/null || exit
 # containerd runs on when a plugin does not load. The kubelet needs cri, which needs the database, bolt.
 for id in bolt cri; do
-  plugin=$(timeout 4 "$ctr" --address "$socket" plugins ls --detailed "id==$id" </dev/null) ||
+  plugin=$(timeout $((4 * ${DROVER_FACTOR:-1})) "$ctr" --address "$socket" plugins ls --detailed "id==$id" </dev/null) ||
     { echo "ctr did not tell the state of the plugin $id" >&2; exit 1; }
   printf '%s\n' "${plugin:-Message: it is disabled}" | sed -n "s/^ *Message: */@@drover@@ $id /p"
 done

@@ -79,7 +79,7 @@ func ask(ctx context.Context, on Host, unit, url string) Answer {
 	if url == "" {
 		return Answer{Unasked, "the inventory leaves no health port to ask"}
 	}
-	limited, cancel := context.WithTimeout(ctx, limit)
+	limited, cancel := wait.WithTimeout(ctx, limit)
 	defer cancel()
 	proxy := unit == manifests.HAProxyUnit
 	a := get(limited, on, url, proxy)
@@ -100,7 +100,7 @@ func ask(ctx context.Context, on Host, unit, url string) Answer {
 func get(ctx context.Context, on Host, url string, proxy bool) Answer {
 	if proxy { // the server that it chose may hang, so leave time for another
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit/2)
+		ctx, cancel = wait.WithTimeout(ctx, limit/2)
 		defer cancel()
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
@@ -155,7 +155,7 @@ func reasons(page string) string {
 
 // forwards returns nil if the host's sshd works. One that hangs would make all units seem silent.
 func forwards(ctx context.Context, on Host) error {
-	ctx, cancel := context.WithTimeout(ctx, sshdLimit)
+	ctx, cancel := wait.WithTimeout(ctx, sshdLimit)
 	defer cancel()
 	conn, err := on.DialContext(ctx, "tcp", loopback+":1") // a closed port, which it refuses at once
 	if err == nil {
@@ -172,7 +172,7 @@ var containerdScript host.Code
 
 // askContainerd asks with the program ctr, for up to limit.
 func askContainerd(ctx context.Context, on host.Reader, ctr string, limit time.Duration) Answer {
-	text := host.Header("containerd", [][2]string{{"ctr", ctr}, {"seconds", fmt.Sprint(limit.Seconds())}, {"socket", manifests.ContainerdSocket}}...) + containerdScript
+	text := host.Header("containerd", [][2]string{{"ctr", ctr}, {"seconds", fmt.Sprint(wait.Stretch(ctx, limit).Seconds())}, {"socket", manifests.ContainerdSocket}}...) + containerdScript
 	a, err := host.Query(ctx, on, "ask containerd", host.Script{Text: text, Limit: 2 * limit}.Cmd(), func(res host.Result) (Answer, error) {
 		if res.Exit == 124 {
 			return Answer{Silent, "does not answer on " + manifests.ContainerdSocket}, nil

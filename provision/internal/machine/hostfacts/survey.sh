@@ -27,7 +27,7 @@ cat "$resolv" 2>/dev/null
 # All at once: each may take its time to fail.
 section resolves
 for n in $names; do
-  { if timeout 5 getent ahostsv4 "$n" >/dev/null 2>&1; then echo "$n=yes"; else echo "$n=no"; fi; } &
+  { if timeout $((5 * ${DROVER_FACTOR:-1})) getent ahostsv4 "$n" >/dev/null 2>&1; then echo "$n=yes"; else echo "$n=no"; fi; } &
 done
 wait
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 var (
@@ -38,7 +39,7 @@ func Start(ctx context.Context, h host.Writer, at []netip.AddrPort) (stop func(c
 		addresses, sockets = append(addresses, a.String()), append(sockets, ProcAddress(a))
 	}
 	header := host.Header("listen", [][2]string{
-		{"prefix", UnitPrefix}, {"unit", unit}, {"seconds", fmt.Sprint(maxLifetime.Seconds())},
+		{"prefix", UnitPrefix}, {"unit", unit}, {"seconds", fmt.Sprint(wait.Stretch(ctx, maxLifetime).Seconds())},
 		{"addresses", strings.Join(addresses, " ")}, {"sockets", strings.Join(sockets, " ")},
 	}...)
 	_, err = h.Run(ctx, host.Script{Text: host.Whole(header + socketsScript + listenScript), Limit: 15 * time.Second}.Cmd())
@@ -50,7 +51,7 @@ var ErrEnded = errors.New("the temporary listener exited too early")
 
 // stopUnit stops a listener to free its ports, even if ctx is canceled.
 func stopUnit(ctx context.Context, h host.Writer, unit string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 15*time.Second)
+	ctx, cancel := wait.WithTimeout(context.WithoutCancel(ctx), 15*time.Second)
 	defer cancel()
 	script := host.Header("unlisten", [2]string{"unit", unit}) + unlistenScript
 	res, err := h.Run(ctx, host.Script{Text: script}.Cmd())

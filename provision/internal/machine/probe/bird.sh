@@ -13,7 +13,7 @@ bird() {
     case $(tr '\0' ' ' 2>/dev/null <"$d/cmdline") in
     "bird "*"-s /var/run/calico/bird.ctl "*)
       [ "$d/ns/net" -ef /proc/self/ns/net ] || continue
-      timeout 5 nsenter --mount="$d/ns/mnt" --root="$d/root" --wd="$d/root" --setgid=0 --setuid=65534 birdcl -r -s /var/run/calico/bird.ctl show protocols all </dev/null
+      timeout $((5 * ${DROVER_FACTOR:-1})) nsenter --mount="$d/ns/mnt" --root="$d/root" --wd="$d/root" --setgid=0 --setuid=65534 birdcl -r -s /var/run/calico/bird.ctl show protocols all </dev/null
       return ;;
     esac
   done

@@ -4,7 +4,7 @@
 round() {
   for _ in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16; do
     # shellcheck disable=SC2016
-    { timeout 2 bash -c ': <"/dev/tcp/$0/$1"' "$address" "$port" >/dev/null 2>&1; echo $?; } &
+    { timeout $((2 * ${DROVER_FACTOR:-1})) bash -c ': <"/dev/tcp/$0/$1"' "$address" "$port" >/dev/null 2>&1; echo $?; } &
   done </dev/null
   wait
 }

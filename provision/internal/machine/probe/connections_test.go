@@ -19,7 +19,7 @@ func TestConnectionsAreCounted(t *testing.T) {
 	port := l.Addr().(*net.TCPAddr).Port
 	script := host.Header("connect", [][2]string{{"address", "127.0.0.1"}, {"port", fmt.Sprint(port)}}...) + connectScript
 	for _, code := range []string{"0\n", "1\n"} {
-		out, err := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(string(script), "timeout 2 ", "")).Output()
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(string(script), "timeout $((2 * ${DROVER_FACTOR:-1})) ", "")).Output()
 		if string(out) != strings.Repeat(code, 16) || err != nil {
 			t.Errorf("%q, %v; want 16 times %q", out, err, code)
 		}

@@ -7,7 +7,7 @@ rules() {
 }
 look() {
   out=$(ask "$@") && return
-  case $(timeout 5 "$@" 2>&1) in 'Error: No such file or directory'*) out= ;; *) return 1 ;; esac
+  case $(timeout $((5 * ${DROVER_FACTOR:-1})) "$@" 2>&1) in 'Error: No such file or directory'*) out= ;; *) return 1 ;; esac
 }
 settled() {
   read -r up _ <"$root/proc/uptime" && read -r stat <"$root/proc/$1/stat" || return 1
@@ -20,7 +20,7 @@ proxy_rules() {
   while read -r k v; do [ "$k" = mode: ] && mode=$v; done <"$root$proxy_config"
   case $mode in
     nftables) tool=nft; look nft -t list chain ip kube-proxy nat-prerouting ;;
-    iptables | ipvs) tool=iptables; look iptables -w 2 -t nat -S PREROUTING ;;
+    iptables | ipvs) tool=iptables; look iptables -w $((2 * ${DROVER_FACTOR:-1})) -t nat -S PREROUTING ;;
     *) false ;;
   esac || return
   case $out in *'jump services'* | *KUBE-SERVICES*) echo "proxy $tool" ;; *) settled "$proxy" && echo 'proxy missing' ;; esac

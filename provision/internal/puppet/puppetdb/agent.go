@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"strings"
 	"time"
+
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Access holds PuppetDB's URL and the TLS files for it.
@@ -36,7 +38,7 @@ func (a Access) WithAgent(ctx context.Context) (Access, error) {
 			return a, errors.New("no client certificate for PuppetDB: this machine has no puppet to ask; give cert, key and ca")
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, agentLimit)
+	ctx, cancel := wait.WithTimeout(ctx, agentLimit)
 	defer cancel()
 	c := exec.CommandContext(ctx, puppet, append([]string{"config", "print", "--section", "agent"}, settings...)...)
 	c.WaitDelay = time.Second

@@ -43,7 +43,7 @@ mkdir certs && chown 65534 certs && chmod 0711 . || exit
 ask() {
   pattern=$1
   shift
-  said=$(unshare --net setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs timeout -k 5 60 env -i "$@" </dev/null 2>&1)
+  said=$(unshare --net setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs timeout -k 5 $((60 * ${DROVER_FACTOR:-1})) env -i "$@" </dev/null 2>&1)
   echo "` + marker + `matches"
   printf '%s\n' "$said" | grep -oE -e "$pattern" && return
   echo "` + marker + `last"

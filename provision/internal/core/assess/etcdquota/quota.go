@@ -12,6 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/etcd"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -53,7 +54,7 @@ type Objects struct {
 
 // AskObjects asks an API server for its estimates, for at most 15 seconds.
 func AskObjects(ctx context.Context, access *cluster.Client) Objects {
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	ctx, cancel := wait.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
 	api, err := access.API(ctx)
 	if err != nil {

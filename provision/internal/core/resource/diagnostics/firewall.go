@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Rule is a rule of a host's nftables that drops or rejects connections.
@@ -24,7 +25,7 @@ var firewallScript host.Code
 // a failed connection. Rules for some addresses only and chain policies are omitted, because they may be intended.
 // It takes one SSH round trip, and returns nil if the command cannot be run.
 func OutgoingRules(ctx context.Context, h host.Reader, port int) []Rule {
-	ctx, cancel := context.WithTimeout(ctx, Limit)
+	ctx, cancel := wait.WithTimeout(ctx, Limit)
 	defer cancel()
 	res, err := h.Probe(ctx, host.Script{Text: host.Header("evidence") + firewallScript}.Cmd())
 	if err != nil {

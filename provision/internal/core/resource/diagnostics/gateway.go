@@ -8,6 +8,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Gateway is a router between a node and another host of the cluster.
@@ -18,7 +19,7 @@ type Gateway struct {
 
 // FindGateway reads a node's routes in one SSH round trip. It returns nil if the node reaches all hosts directly.
 func FindGateway(ctx context.Context, shell host.Reader, c *inventory.Cluster, node inventory.Host) (*Gateway, error) {
-	ctx, cancel := context.WithTimeout(ctx, Limit)
+	ctx, cancel := wait.WithTimeout(ctx, Limit)
 	defer cancel()
 	out, err := shell.Probe(ctx, host.Cmd{Argv: []string{"ip", "-4", "route", "show", "table", "main"}})
 	if err == nil && out.Exit != 0 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
+	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
 )
 
@@ -15,7 +16,7 @@ const maxPods = 3
 // Pods returns diagnostics for the unready pods of the Deployments and DaemonSets in keys, for use in an error
 // message. If node is not empty, only the pods on that node are included.
 func Pods(ctx context.Context, api *kube.Client, node string, keys ...kube.Key) string {
-	ctx, cancel := context.WithTimeout(ctx, Limit)
+	ctx, cancel := wait.WithTimeout(ctx, Limit)
 	defer cancel()
 	pods, err := api.UnreadyPods(ctx, node, keys...)
 	out := listing.FirstFunc(pods, maxPods, func(p kube.UnreadyPod) string { return pod(ctx, api, p) })
@@ -31,7 +32,7 @@ func Pod(ctx context.Context, api *kube.Client, namespace, name string) string {
 }
 
 func pod(ctx context.Context, api *kube.Client, p kube.UnreadyPod) string {
-	ctx, cancel := context.WithTimeout(ctx, Limit)
+	ctx, cancel := wait.WithTimeout(ctx, Limit)
 	defer cancel()
 	lines, err := api.Evidence(ctx, p.Namespace, p.Name)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/machine/hostfacts"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Limit is the timeout for collecting the diagnostics of one failure, such as a unit's journal or a pod's log.
@@ -46,7 +47,7 @@ var unitScript host.Code
 
 // readUnit returns the section "journal" of unit.sh, and the host's listening sockets.
 func readUnit(ctx context.Context, h host.Reader, unit string) (entries, sockets string, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, Limit)
+	ctx, cancel := wait.WithTimeout(ctx, Limit)
 	defer cancel()
 	script := host.Header("evidence", [][2]string{{"marker", marker}, {"unit", unit}, {"entries", strconv.Itoa(journalEntries)}}...) +
 		hostfacts.ListenersScript() + unitScript

@@ -20,7 +20,7 @@ const leaseRenewal = 5 * time.Second
 // awaitControllers waits until a controller manager works, so that evicted pods leave their Services.
 func (d Drain) awaitControllers(ctx context.Context, w resource.Env, node string) error {
 	err := wait.For(ctx, wait.Condition{
-		What: "a kube-controller-manager to work", Limit: min(max(d.Limit, leaseRenewal), controllersLimit), Obstacle: w.NoWrites,
+		What: "a kube-controller-manager to work", Limit: min(max(d.Limit, leaseRenewal), wait.Stretch(ctx, controllersLimit)), Given: true, Obstacle: w.NoWrites,
 		Check: w.Cluster.WithAPI((&kube.ControllerManager{Node: node}).Works),
 	}, w.Waiting)
 	if err != nil {

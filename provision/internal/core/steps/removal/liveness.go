@@ -63,8 +63,8 @@ func isDead(ctx context.Context, node string, check func(context.Context) (liven
 				why = heartbeats
 				return wait.Permanent(errAlive)
 			}
-			if time.Since(since) < silenceDuration {
-				return fmt.Errorf("no heartbeat; it counts as dead after %s", silenceDuration)
+			if silence := wait.Stretch(ctx, silenceDuration); time.Since(since) < silence {
+				return fmt.Errorf("no heartbeat; it counts as dead after %s", silence)
 			}
 			return nil
 		},

@@ -73,7 +73,7 @@ func (d Drain) drainMembers(ctx context.Context, w resource.Env, node string) er
 	}
 	var members *lbservices.Members
 	err = wait.For(ctx, wait.Condition{
-		What: "the BIG-IPs to send no new connections to " + node, Limit: min(d.Limit, membersLimit), Every: 2 * time.Second,
+		What: "the BIG-IPs to send no new connections to " + node, Limit: min(d.Limit, wait.Stretch(ctx, membersLimit)), Given: true, Every: 2 * time.Second,
 		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
 			if state, err := api.NodeState(ctx, node); err != nil || !d.awaitsMembers(state) {
 				return err

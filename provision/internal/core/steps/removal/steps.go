@@ -256,7 +256,7 @@ func (d Drain) perform(ctx context.Context, w resource.Env, node string, life fu
 		return err
 	}
 	err = wait.For(ctx, wait.Condition{
-		What: "the pods on " + node + " to go", Limit: d.Limit, Every: time.Second, Obstacle: w.NoWrites,
+		What: "the pods on " + node + " to go", Limit: d.Limit, Given: true, Every: time.Second, Obstacle: w.NoWrites,
 		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
 			err = api.Drain(ctx, node, how)
 			if held := (*kube.DrainBlockedError)(nil); errors.As(err, &held) {
@@ -273,7 +273,7 @@ func (d Drain) perform(ctx context.Context, w resource.Env, node string, life fu
 		return err
 	}
 	return wait.For(ctx, wait.Condition{
-		What: "the pods that were moved off " + node + " to be ready elsewhere", Limit: d.Limit, Every: time.Second, Obstacle: w.NoWrites,
+		What: "the pods that were moved off " + node + " to be ready elsewhere", Limit: d.Limit, Given: true, Every: time.Second, Obstacle: w.NoWrites,
 		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
 			return api.ReplicasRestored(ctx, before)
 		}),

@@ -162,7 +162,7 @@ stop() {
   tries=0
   while p=$(processes) && [ -n "$p" ]; do
     # shellcheck disable=SC2086,SC2116 # echo joins the lines
-    if [ $((tries += 1)) -gt 100 ]; then fail "processes of containers that do not end: $(echo $p)"; break; fi
+    if [ $((tries += 1)) -gt $((100 * ${DROVER_FACTOR:-1})) ]; then fail "processes of containers that do not end: $(echo $p)"; break; fi
     # shellcheck disable=SC2086
     kill -9 $p 2>/dev/null
     sleep 0.1

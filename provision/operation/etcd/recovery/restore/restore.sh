@@ -31,7 +31,7 @@ snapshot_of_own_data() {
 		--listen-client-urls=unix://client:0 --advertise-client-urls=unix://client:0 --listen-peer-urls=unix://peer:0 >etcd.log 2>&1 </dev/null &
 	pid=$!
 	trap 'kill -KILL $pid 2>/dev/null' EXIT
-	until "$bin/etcdctl" --endpoints=unix://client:0 --dial-timeout=1s --command-timeout=1s get --keys-only health >/dev/null 2>&1; do
+	until "$bin/etcdctl" --endpoints=unix://client:0 --dial-timeout=$((1 * ${DROVER_FACTOR:-1}))s --command-timeout=$((1 * ${DROVER_FACTOR:-1}))s get --keys-only health >/dev/null 2>&1; do
 		kill -0 $pid 2>/dev/null || die "etcd does not start with this master's data: $(tail -n 3 etcd.log)"
 	done
 	said=$("$bin/etcdctl" --endpoints=unix://client:0 snapshot save snapshot.db 2>&1) || die "etcdctl could not save a snapshot: $said"
