@@ -21,6 +21,9 @@ type Cmd struct {
 	Hide []string
 	// Limit bounds the command; 0 is the transport's default of a minute. The transport stretches it.
 	Limit time.Duration
+	// Advanced, if not nil, reports whether the work has advanced since the last call. Limit then counts from the
+	// last progress.
+	Advanced func(context.Context) bool
 	// Buffer, if not nil, is storage that Result.Stdout may use. The caller may reuse it only after the command has
 	// returned without an error.
 	Buffer []byte
@@ -29,6 +32,12 @@ type Cmd struct {
 // Within returns the command with a Limit.
 func (c Cmd) Within(limit time.Duration) Cmd {
 	c.Limit = limit
+	return c
+}
+
+// While returns the command with Advanced.
+func (c Cmd) While(advanced func(context.Context) bool) Cmd {
+	c.Advanced = advanced
 	return c
 }
 

@@ -19,6 +19,8 @@ type Condition struct {
 	Limit time.Duration
 	// Given means that the operator has chosen Limit, so it is not stretched.
 	Given bool
+	// Advanced reports progress, as for While. Limit then counts from the last progress. It may be nil.
+	Advanced func(ctx context.Context) bool
 	// Every is the pause between two checks; 0 means half a second. The first pauses are shorter,
 	// so that a condition that is nearly met costs little time.
 	Every time.Duration
@@ -95,7 +97,7 @@ func For(ctx context.Context, c Condition, progress func(string)) error {
 	}
 	c.Check = Unless(c.Obstacle, c.Check)
 	start := time.Now()
-	limited, cancel := context.WithTimeout(ctx, c.Limit)
+	limited, cancel := While(ctx, c.Limit, c.Advanced)
 	defer cancel()
 
 	var last error

@@ -238,12 +238,13 @@ func uncordon(node string, done []plan.ID) resource.Step {
 					return fmt.Errorf("%s %s", pods[0].Name, pods[0].Why)
 				}
 				return api.Cordon(ctx, node, false)
-			})
+			}, node)
 		},
 	}
 }
 
 // persist calls do until it succeeds. The API servers have just been restarted, and one may still send clients away.
-func persist(ctx context.Context, w resource.Env, what string, do func(context.Context, *kube.Client) error) error {
-	return wait.For(ctx, wait.Condition{What: what, Limit: readyLimit, Obstacle: w.NoWrites, Check: w.Cluster.WithAPI(do)}, w.Waiting)
+// It goes on while the hosts in pullers pull images.
+func persist(ctx context.Context, w resource.Env, what string, do func(context.Context, *kube.Client) error, pullers ...string) error {
+	return wait.For(ctx, wait.Condition{What: what, Limit: readyLimit, Advanced: w.Pulling(pullers...), Obstacle: w.NoWrites, Check: w.Cluster.WithAPI(do)}, w.Waiting)
 }

@@ -35,6 +35,7 @@ func usualCommands() map[string]Handler {
 		"cat":                cat,
 		"readlink":           readlink,
 		"test":               test,
+		"drover-sizes":       func(*State, Call) host.Result { return host.Result{} }, // nothing grows
 		"true":               func(*State, Call) host.Result { return host.Result{} },
 		"false":              func(*State, Call) host.Result { return host.Result{Exit: 1} },
 	}

@@ -106,6 +106,7 @@ func (b *builder) verifyNode(h inventory.Host, forwarding forwardingTest, needs 
 			}
 			err = wait.For(ctx, wait.Condition{
 				What: "a pod on " + h.Name + " to get an address", Limit: 2 * time.Minute, Every: 300 * time.Millisecond, Obstacle: w.NoWrites,
+				Advanced: w.Pulling(h.Name),
 				Check: func(ctx context.Context) error {
 					blocks, err := w.Cluster.Blocks(ctx)
 					if err == nil && len(blocks.Announced(h.Name)) == 0 {
@@ -174,7 +175,7 @@ func (b *builder) verifyNeeds(h inventory.Host) []plan.ID {
 // ready waits until a node is Ready.
 func ready(ctx context.Context, w resource.Env, name string) error {
 	return wait.For(ctx, wait.Condition{
-		What: name + " to be Ready", Limit: readyLimit, Every: time.Second, Obstacle: w.NoWrites,
+		What: name + " to be Ready", Limit: readyLimit, Advanced: w.Pulling(name), Every: time.Second, Obstacle: w.NoWrites,
 		Check: func(ctx context.Context) error { return w.Cluster.NodesReady(ctx, name) },
 	}, w.Waiting)
 }
@@ -204,9 +205,10 @@ func (b *builder) waitForAnswer(ctx context.Context, w resource.Env, pod *unstru
 	if len(w.Cluster.Masters) == 0 {
 		return errors.New("no master is connected")
 	}
+	node, _, _ := unstructured.NestedString(pod.Object, "spec", "nodeName")
 	from, by := w.Cluster.Masters[0], "" // by: a network policy that may block the connection
 	err := wait.For(ctx, wait.Condition{
-		What: fmt.Sprintf("the pod %s to answer %s", pod.GetName(), from.Name), Limit: answerLimit, Every: time.Second,
+		What: fmt.Sprintf("the pod %s to answer %s", pod.GetName(), from.Name), Limit: answerLimit, Advanced: w.Pulling(node), Every: time.Second,
 		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) (err error) {
 			if !b.NewCluster {
 				if by, err = blockingNetworkPolicy(ctx, api); by != "" || err != nil {

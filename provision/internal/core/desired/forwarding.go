@@ -49,7 +49,7 @@ func (f forwardingTest) run(ctx context.Context, w resource.Env, h inventory.Hos
 	}
 	var untested string
 	err := wait.For(ctx, wait.Condition{
-		What: h.Name + " to forward requests to pods on other hosts", Limit: answerLimit, Every: time.Second,
+		What: h.Name + " to forward requests to pods on other hosts", Limit: answerLimit, Advanced: w.Pulling(h.Name), Every: time.Second,
 		Check: func(ctx context.Context) (err error) {
 			untested, err = f.once(ctx, w, h)
 			return err
@@ -133,7 +133,7 @@ func (f forwardingTest) throughGateway(ctx context.Context, w resource.Env, h in
 		return fmt.Errorf("the connection to %s opens no tunnels", h.Name)
 	}
 	return wait.For(ctx, wait.Condition{
-		What: h.Name + " to reach the pods of the service kube-dns", Limit: answerLimit, Every: time.Second,
+		What: h.Name + " to reach the pods of the service kube-dns", Limit: answerLimit, Advanced: w.Pulling(h.Name), Every: time.Second,
 		Check: w.Cluster.WithAPI(func(ctx context.Context, api *kube.Client) error {
 			if by, err := blockingNetworkPolicy(ctx, api); by != "" || err != nil {
 				return err // waitForAnswer has told of the policy

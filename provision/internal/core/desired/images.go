@@ -18,7 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// pullLimit is how long a host may take to pull the pause image and Calico's images.
+// pullLimit is how long the pull of the pause image and Calico's images may make no progress.
 const pullLimit = 10 * time.Minute
 
 // images returns the step that pre-pulls the pause image and Calico's images on a new host while the masters
@@ -43,7 +43,7 @@ func (b *builder) images(h inventory.Host, containerd plan.ID) resource.Step {
 			}
 			tried = true
 			args := append([]string{ctr, manifests.ContainerdCertsDir}, b.networkImages()...)
-			_, err = out.Run(ctx, host.Shell("drover-pull", pullScript, args...).Within(pullLimit))
+			_, err = out.Run(ctx, host.Shell("drover-pull", pullScript, args...).Within(pullLimit).While(w.Pulling(h.Name)))
 			if err != nil && ctx.Err() == nil {
 				w.AddNote(fmt.Sprintf("%s: the images for its network could not be pulled yet: %v", h.Name, err))
 				return nil // if the SSH connection was lost, the next step reports that

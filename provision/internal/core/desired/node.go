@@ -162,7 +162,7 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	// The kubelet's start deadline, joinLimit, includes the time that it takes to join the cluster.
 	b.add(resource.Unit{Host: h.Name, Name: manifests.KubeletUnit, Inputs: inputs, Needs: append(needs, join.ID), Deadline: joinLimit,
 		Serial: "kubelet", RampUp: true, MinUptime: minUptime, CheckDisruption: canRestartKubelet(h), Prepare: resetPolicies(h),
-		Ready: nodeReady(h.Name, joining, b.Upgrade && !b.interrupted(h.Name)),
+		Ready: nodeReady(h.Name, joining, b.Upgrade && !b.interrupted(h.Name)), Pullers: []string{h.Name},
 		Ports: []uint16{manifests.KubeletPort(h.Kubelet.Config), manifests.KubeletHealthPort}})
 	return nil
 }

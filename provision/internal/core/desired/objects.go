@@ -175,7 +175,7 @@ func (b *builder) workloads(needs []plan.ID) {
 		return api.RolledOut(ctx, away, keys...)
 	}
 	b.add(resource.Gate{Name: gateWorkloads, What: "Calico and CoreDNS to run everywhere", Limit: 5 * time.Minute, Needs: needs, Reported: true,
-		Check: rolledOut, Anew: afterHeartbeats(there, leaseVersions, func(ctx context.Context, c *cluster.Client) error {
+		Pullers: there, Check: rolledOut, Anew: afterHeartbeats(there, leaseVersions, func(ctx context.Context, c *cluster.Client) error {
 			if err := rolledOut(ctx, c); err != nil {
 				return err
 			}

@@ -105,7 +105,7 @@ func (b *builder) gates() {
 	}
 	// Anew replaces Check if the API was down during planning, because it may then report outdated states.
 	b.add(resource.Gate{Name: gateNodes, What: "all nodes to be Ready", Limit: readyLimit, Needs: append(kubelets, b.calicoIDs()...),
-		Reported: true, Check: ready, Anew: afterHeartbeats(names, leaseVersions, ready), Explain: b.unreadyNodes})
+		Reported: true, Pullers: names, Check: ready, Anew: afterHeartbeats(names, leaseVersions, ready), Explain: b.unreadyNodes})
 }
 
 // etcdGate adds the wait for etcd to be healthy on all masters, except those in but.

@@ -22,7 +22,7 @@ func checkRouting(ctx context.Context, w resource.Env, h inventory.Host, forward
 	name := h.Name
 	var nobodys []string // pod networks to which no master has a route either
 	err := wait.For(ctx, wait.Condition{
-		What: name + " to have routes to the pods on the other nodes", Limit: answerLimit, Every: time.Second, Obstacle: w.NoWrites,
+		What: name + " to have routes to the pods on the other nodes", Limit: answerLimit, Advanced: w.Pulling(name), Every: time.Second, Obstacle: w.NoWrites,
 		Check: func(ctx context.Context) (err error) {
 			nobodys, err = missingRoutes(ctx, w, name)
 			return err

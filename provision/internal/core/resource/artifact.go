@@ -171,7 +171,7 @@ func (a Artifact) install(ctx context.Context, w Env, h host.Writer, way fanout.
 			return host.Result{}, err
 		}
 	}
-	return w.RunLast(ctx, h, a.script(way, p), 10*time.Minute)
+	return w.runLastWhile(ctx, h, a.script(way, p), 10*time.Minute, growing(h, under(a.dir(), ".partial")))
 }
 
 // Sum returns the digest without "sha256:".

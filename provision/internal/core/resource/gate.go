@@ -31,6 +31,8 @@ type Gate struct {
 	Anew func() func(ctx context.Context, c *cluster.Client) error
 	// Reported means that kubelets and controllers report the condition by writes to the API.
 	Reported bool
+	// Pullers are the hosts whose images the condition needs. The wait goes on while they pull.
+	Pullers []string
 	// Explain returns details when the condition is not met. It may be nil.
 	Explain func(ctx context.Context, w Env) string
 }
@@ -70,7 +72,7 @@ func (g Gate) Apply(ctx context.Context, w Env, c plan.Change) error {
 		check = g.Anew()
 	}
 	condition := wait.Condition{
-		What: g.What, Limit: g.Limit, Every: 300 * time.Millisecond,
+		What: g.What, Limit: g.Limit, Every: 300 * time.Millisecond, Advanced: w.Pulling(g.Pullers...),
 		Check: func(ctx context.Context) error { return check(ctx, w.Cluster) },
 	}
 	if g.Reported {

@@ -21,11 +21,16 @@ type InlineProbe struct {
 // RunLast runs a shell script that is the last command of a change on a host, followed by the probe.
 // The script must stop at the first command that fails.
 func (w Env) RunLast(ctx context.Context, h host.Writer, script host.Code, limit time.Duration) (host.Result, error) {
+	return w.runLastWhile(ctx, h, script, limit, nil)
+}
+
+// runLastWhile is RunLast for a script that may go on while it advances.
+func (w Env) runLastWhile(ctx context.Context, h host.Writer, script host.Code, limit time.Duration, advanced func(context.Context) bool) (host.Result, error) {
 	text := host.Whole(script)
 	if w.InlineProbe != nil {
 		text += host.Then(w.InlineProbe.Script)
 	}
-	res, err := h.Run(ctx, host.Script{Text: text, Limit: limit}.Cmd())
+	res, err := h.Run(ctx, host.Script{Text: text, Limit: limit}.Cmd().While(advanced))
 	if w.InlineProbe != nil && err == nil {
 		res.Stdout, w.InlineProbe.Output = probe.Printed(res.Stdout)
 	}

@@ -65,7 +65,9 @@ func (p Packages) Apply(ctx context.Context, w Env, c plan.Change) error {
 	if err != nil {
 		return err
 	}
-	_, err = h.Run(ctx, host.Script{Text: host.Whole(p.script(c.Before)), Limit: installLimit}.Cmd())
+	// apt and dnf download into their caches, and log each package that they unpack.
+	advanced := growing(h, "/var/cache/apt", "/var/lib/apt/lists", "/var/log/dpkg.log", "/var/cache/dnf", "/var/cache/libdnf5", "/var/log/dnf.rpm.log")
+	_, err = h.Run(ctx, host.Script{Text: host.Whole(p.script(c.Before)), Limit: installLimit}.Cmd().While(advanced))
 	if err != nil {
 		return fmt.Errorf("installing packages: %w", err)
 	}

@@ -52,6 +52,8 @@ type Unit struct {
 	// FormerFiles are the unit's files for the previous versions of its programs, where those differ. They are written
 	// if an upgrade is switched back.
 	FormerFiles []host.File
+	// Pullers are the hosts whose images Ready needs, as in Gate.
+	Pullers []string
 	// RampUp means that several hosts may be changed at once after the first one succeeded.
 	RampUp bool
 	// MinUptime is how long a restarted unit must run to count as started. It must be long enough for
@@ -317,7 +319,7 @@ func (u Unit) waitUntilUp(ctx context.Context, w Env, h host.Reader, a plan.Acti
 	}
 	steady := u.minUptime(a) == 0 // true once the unit has run for its minimum uptime
 	return wait.For(ctx, wait.Condition{
-		What: u.Name + " on " + u.Host, Limit: limit, Every: 200 * time.Millisecond,
+		What: u.Name + " on " + u.Host, Limit: limit, Every: 200 * time.Millisecond, Advanced: w.Pulling(u.Pullers...),
 		Check: func(ctx context.Context) error {
 			if ready == nil || time.Since(looked) >= queryInterval {
 				if err := u.active(ctx, h); err != nil {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // This file runs commands on a host: it limits concurrent sessions and run time, stops canceled commands, and
@@ -79,7 +80,7 @@ func (c *Conn) exec(ctx context.Context, t task) (host.Result, error) {
 func (c *Conn) execWithTimeout(ctx context.Context, t task, moved *traffic) (host.Result, error) {
 	limit := c.opts.Factor.Times(cmp.Or(t.Limit, defaultLimit))
 	op := "running " + t.text
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("timed out after %s: %w", limit, context.DeadlineExceeded))
+	ctx, cancel := wait.While(ctx, limit, t.Advanced)
 	defer cancel()
 	release := func() {}
 	if !t.unqueued {
