@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/core/assess"
@@ -85,6 +86,8 @@ func (l *Lock) execute(p *Plan, sink report.Sink) Result {
 		case p.Unreachable[h.Name] == nil || p.found.Selection.SkipUnreachable:
 		case why != nil:
 			r.LeftOut = append(r.LeftOut, why.Error())
+		case host.Slow(p.Unreachable[h.Name]):
+			r.LeftOut = append(r.LeftOut, diag.FixInline.Join(h.Name+" is slow, and what it lacks is not known", host.SlowFix))
 		default:
 			r.Unreachable = append(r.Unreachable, h.Name)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -73,6 +74,9 @@ func (c *Client) Plan(ctx context.Context, o operation.Operation) (*Plan, error)
 	if err == nil && !c.options.noDetails {
 		masters := cmp.Or(len(found.State.Masters), len(found.Cluster.KubeMasters))
 		plandetails.Add(ctx, &changes, found.Cluster, masters, proposal.Wanted.Resources, c.reader)
+	}
+	if !found.Selection.SkipUnreachable {
+		changes.LeftOut = slices.Sorted(maps.Keys(found.Unreachable))
 	}
 	return &Plan{
 		Plan: changes, Unreachable: found.Unreachable, Waiting: found.Waiting, Notes: proposal.Notes,

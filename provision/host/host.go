@@ -161,10 +161,16 @@ type UnreachableError struct {
 	Fix  string // the suggested fix, if any
 	// Lost means that retrying is pointless: the whole connection is closed, or the host forbids the operation.
 	Lost bool
+	// Slow means that the host answers, but was not done in time.
+	Slow bool
 }
 
 func (e *UnreachableError) Error() string {
-	return diag.FixBelow.Join(fmt.Sprintf("%s: unreachable while %s: %v", e.Host, e.Op, e.Err), e.Fix)
+	is := "unreachable"
+	if e.Slow {
+		is = "slow"
+	}
+	return diag.FixBelow.Join(fmt.Sprintf("%s: %s while %s: %v", e.Host, is, e.Op, e.Err), e.Fix)
 }
 
 func (e *UnreachableError) Unwrap() error { return e.Err }

@@ -17,3 +17,9 @@ func WithSlowFix(err error) error {
 	}
 	return diag.WithFix(err, SlowFix)
 }
+
+// Slow reports whether err is an UnreachableError with Slow set.
+func Slow(err error) bool {
+	var e *UnreachableError
+	return errors.As(err, &e) && e.Slow
+}

@@ -115,6 +115,8 @@ type Plan struct {
 	Changes  []Change `json:"changes"`
 	// ByHand are the BIG-IPs that are configured manually.
 	ByHand []ByHand `json:"by_hand,omitempty"`
+	// LeftOut are the hosts that the plan should cover, and does not.
+	LeftOut []string `json:"-"`
 }
 
 // ByHand describes the BGP sessions of a BIG-IP that the operator configures manually. The data comes from the

@@ -10,6 +10,7 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/inspect/status"
 )
 
@@ -51,7 +52,7 @@ func inspect(c *cobra.Command, a *app, health bool, show func(*status.Observatio
 	defer client.Close()
 	o, err := client.Inspect(c.Context())
 	progress.Close()
-	if errors.As(err, new(*provision.UnreachedMastersError)) && !errors.As(err, new(*provision.LeftOutError)) { // no host answers
+	if errors.As(err, new(*provision.UnreachedMastersError)) && !errors.As(err, new(*provision.LeftOutError)) && !host.Slow(err) { // no host answers
 		return diag.WithFix(err, status.NoMasterFix)
 	}
 	if err != nil {

@@ -27,7 +27,11 @@ func (v View) Plan(p plan.Plan, format Format) error {
 	}
 	pending := p.Pending()
 	if len(pending) == 0 {
-		return v.Line(fmt.Sprintf("%s: %d resources match the inventory; nothing to do.", p.Cluster, len(p.Changes)) + byHand(p.ByHand))
+		but := ""
+		if len(p.LeftOut) > 0 {
+			but = " for these. Left out, and not known to match: " + listed(p.LeftOut)
+		}
+		return v.Line(fmt.Sprintf("%s: %d resources match the inventory; nothing to do%s.", p.Cluster, len(p.Changes), but) + byHand(p.ByHand))
 	}
 	hosts := hostsOf(p.Changes)
 	text := removalsLast(pending, func(b *strings.Builder, changes []plan.Change) {

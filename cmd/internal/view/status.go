@@ -94,6 +94,9 @@ func hostRow(s status.Status, i int) (row string, well bool) {
 		node += ", cordoned"
 	}
 	node = strings.Join(append([]string{node}, h.Node.Pressures...), ", ")
+	if h.Slow {
+		return fmt.Sprintf("%s\t%s\tSLOW\t-\t-", role, node), false
+	}
 	if h.Unreachable != "" {
 		return fmt.Sprintf("%s\t%s\tUNREACHABLE\t-\t-", role, node), false
 	}

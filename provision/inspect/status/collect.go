@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/assess"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
@@ -141,6 +142,7 @@ func (o *Observation) hostStatus(h inventory.Host, nodes map[string]kube.NodeSta
 	}
 	if why := o.Unreachable[h.Name]; why != nil {
 		out.Unreachable = strings.TrimPrefix(why.Error(), h.Name+": ")
+		out.Slow = host.Slow(why)
 		if left := o.State.LeftOut(h.Name); left != nil {
 			out.Unreachable, out.copied = left.Why, true
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/assess"
 )
 
@@ -135,6 +136,8 @@ func (s Status) hostProblems(h HostStatus) (ps problems) {
 	switch {
 	case h.copied: // see copyProblems
 		return nil
+	case h.Slow:
+		ps.adopt(harmHost, host.SlowFix, h.Name+": it is "+h.Unreachable)
 	case h.Unreachable != "":
 		fix := fmt.Sprintf("check its power, network and sshd; if it has another address, write that into its block; if it is gone for good, `drover node replace %s`", h.Name)
 		if h.Role == inventory.RoleMaster { // what helps depends on etcd's quorum

@@ -19,7 +19,7 @@ const NoMasterFix = "bring a master back first: check power, network and SSH. On
 	"`drover etcd recover --from FILE --identity KEY` restores a backup on new machines"
 
 // isGone reports whether a host is unreachable, or has lost all that drover installed.
-func (h HostStatus) isGone() bool { return h.Unreachable != "" || h.isBare() }
+func (h HostStatus) isGone() bool { return h.Unreachable != "" && !h.Slow || h.isBare() }
 
 // controlProblems returns the problems of etcd and the API.
 func (s Status) controlProblems() (ps problems) {

@@ -40,6 +40,7 @@ type HostStatus struct {
 	Name         string         `json:"name"`
 	Role         inventory.Role `json:"role"`
 	Unreachable  string         `json:"away,omitempty"` // the SSH error; components and certificates are then empty
+	Slow         bool           `json:"-"`              // Unreachable says that it answers late
 	copied       bool           // Unreachable says that the machine at its address is a copy
 	Components   []Component    `json:"components"`
 	Certificates []Expiry       `json:"certificates"` // soonest first

@@ -59,7 +59,7 @@ func (e *NoQuorumError) Error() string {
 	for _, err := range e.Errs {
 		why = append(why, err.Error())
 		var silent *host.UnreachableError
-		if unreachable = unreachable && errors.As(err, &silent); unreachable {
+		if unreachable = unreachable && errors.As(err, &silent) && !silent.Slow; unreachable {
 			lost = append(lost, silent.Host)
 		}
 	}

@@ -98,3 +98,16 @@ func (c *Conn) unreachable(op string, err error) error {
 	}
 	return e
 }
+
+// slowFix is the fix for a host that answers late.
+const slowFix = "it answers, so look at its load (`uptime`, `vmstat 1`); " + host.SlowFix
+
+// blameSlowness marks the error of a time limit as Slow if the host is alive: it had just logged in or has sent
+// something since before, and no keepalive is overdue.
+func (c *Conn) blameSlowness(err error, before Stats) {
+	alive := (before.Execs == 0 || c.Stats().Received > before.Received) && !c.link.mute.Load()
+	var e *host.UnreachableError
+	if alive && errors.Is(err, context.DeadlineExceeded) && errors.As(err, &e) {
+		e.Slow, e.Fix = true, slowFix
+	}
+}

@@ -125,6 +125,7 @@ type attempt struct {
 	algorithms []string // the host key algorithms to offer
 
 	dialed     bool          // the TCP connection was established
+	spoke      bool          // the server has sent something
 	trusted    bool          // the host key was accepted
 	hostKey    ssh.PublicKey // the key that the server presented last
 	hostKeyErr error         // why the host key was refused
@@ -155,6 +156,7 @@ func (a *attempt) run(ctx context.Context, dial dialer) (*ssh.Client, *wire, err
 		BannerCallback: func(string) error { return nil },
 	}
 	c, chans, reqs, err := ssh.NewClientConn(w, a.hop.addr(), conf)
+	a.spoke = w.received.Load() > 0
 	if !stop() { // the context ended first and closed the connection
 		raw.Close()
 		return nil, nil, context.Cause(ctx)
@@ -192,6 +194,9 @@ func (a *attempt) explain(ctx context.Context, err error) error {
 		return &host.UnreachableError{Host: a.hop.Name, Op: op, Err: &busyError{a.banner}, Fix: busyFix}
 	}
 	fix := fmt.Sprintf("`%s` must work from here", a.hop.testCommand())
+	if a.spoke && errors.Is(err, context.DeadlineExceeded) {
+		return &host.UnreachableError{Host: a.hop.Name, Op: op, Err: err, Fix: fix + "; " + host.SlowFix, Slow: true}
+	}
 	if a.banner == "" && !a.trusted { // otherwise it has answered
 		fix = "is the machine on, and is this its address? " + fix
 	}

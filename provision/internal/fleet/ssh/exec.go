@@ -64,9 +64,10 @@ func (c *Conn) run(ctx context.Context, t task) (host.Result, error) {
 
 // exec runs a command and reports it to Options.Trace.
 func (c *Conn) exec(ctx context.Context, t task) (host.Result, error) {
-	begin := time.Now()
+	begin, before := time.Now(), c.Stats()
 	var moved traffic
 	res, err := c.execWithTimeout(ctx, t, &moved)
+	c.blameSlowness(err, before)
 	if c.opts.Trace != nil {
 		c.opts.Trace(Trace{
 			Host: c.hop.Name, Cmd: t.text, Start: begin, Took: time.Since(begin), Exit: res.Exit, Err: err,

@@ -40,7 +40,7 @@ func (c *Conn) send(ctx context.Context, op, path string, content host.Content) 
 	go func() { done <- t.run(c.link, path) }()
 	tick := time.NewTicker(c.opts.StallTimeout / 4)
 	defer tick.Stop()
-	seen, at := int64(0), begin
+	seen, at, before := int64(0), begin, c.Stats()
 	for {
 		select {
 		case err := <-done:
@@ -53,10 +53,12 @@ func (c *Conn) send(ctx context.Context, op, path string, content host.Content) 
 			return c.unreachable(op, context.Cause(ctx))
 		case now := <-tick.C:
 			if moved := t.moved.Load(); moved != seen {
-				seen, at = moved, now
+				seen, at, before = moved, now, c.Stats()
 			} else if now.Sub(at) >= c.opts.StallTimeout {
 				t.abort()
-				return c.unreachable(op, fmt.Errorf("nothing has moved for %s: %w", c.opts.StallTimeout, context.DeadlineExceeded))
+				err := c.unreachable(op, fmt.Errorf("nothing has moved for %s: %w", c.opts.StallTimeout, context.DeadlineExceeded))
+				c.blameSlowness(err, before)
+				return err
 			}
 		}
 	}
