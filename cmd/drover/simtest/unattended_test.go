@@ -121,7 +121,7 @@ func TestADeadlineOfAnApply(t *testing.T) {
 		t.Errorf("it took %s", took)
 	}
 	end := tail(out, 11)
-	for _, want := range []string{"stopped: of ", "  cut off: kube-node-1/file:", "\n  why: stopped by the deadline of 45s\nRun it again: it goes on from here."} {
+	for _, want := range []string{"stopped: of ", "  cut off: kube-node-1/file:", "\n  why: stopped by the deadline of 45s (15s early, to end in time)\nRun it again: it goes on from here."} {
 		if !strings.Contains(end, want) {
 			t.Errorf("the end does not say %q:\n%s", want, end)
 		}

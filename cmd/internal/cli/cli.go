@@ -69,7 +69,7 @@ func Run(ctx context.Context, args []string, s Streams) int {
 // abandon gives up on a run that has passed its deadline, and returns the exit code. Printing the error has a
 // timeout of its own, because writing to standard error may block too.
 func (a *app) abandon(ctx context.Context) int {
-	err := fmt.Errorf("%w and cut off: it did not end in time; a lock that it held is free when its lease ends; the same command goes on", &DeadlineError{a.deadline.limit})
+	err := fmt.Errorf("%w and cut off: it did not end in time; a lock that it held is free when its lease ends; the same command goes on", &DeadlineError{Limit: a.deadline.limit})
 	written := make(chan struct{})
 	go func() {
 		defer close(written)

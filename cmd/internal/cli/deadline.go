@@ -37,9 +37,18 @@ type deadline struct {
 }
 
 // DeadlineError means that a run was stopped by its deadline.
-type DeadlineError struct{ Limit time.Duration }
+type DeadlineError struct {
+	Limit time.Duration
+	Early time.Duration // how long before it the run was stopped
+}
 
-func (e *DeadlineError) Error() string { return fmt.Sprintf("stopped by the deadline of %s", e.Limit) }
+func (e *DeadlineError) Error() string {
+	text := fmt.Sprintf("stopped by the deadline of %s", e.Limit)
+	if early := e.Early.Round(time.Second); early > 0 {
+		text += fmt.Sprintf(" (%s early, to end in time)", early)
+	}
+	return text
+}
 
 func newDeadline() deadline { return deadline{over: make(chan struct{}), end: func() {}} }
 
@@ -66,7 +75,7 @@ func (d *deadline) begin(c *cobra.Command) error {
 	}
 	ctx, cancel := context.WithCancelCause(c.Context())
 	c.SetContext(ctx)
-	stop := time.AfterFunc(d.limit-reserve, func() { cancel(&DeadlineError{d.limit}) })
+	stop := time.AfterFunc(d.limit-reserve, func() { cancel(&DeadlineError{d.limit, reserve}) })
 	over := time.AfterFunc(d.limit+overtime, func() { close(d.over) })
 	if byDefault {
 		d.stretch = func(factor int) {

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -90,8 +91,11 @@ func (v View) stopped(r report.Report, count map[report.Kind]int, took time.Dura
 	fmt.Fprintf(&b, "stopped: of %s %d are done, %d were under way and cut off, %d failed, %d were left; %s.",
 		listing.Count(len(r.Outcomes), "change"), count[report.Done], count[report.Cut], count[report.Failed], count[report.Skipped]+count[report.Left], took)
 	left := map[string]int{}
-	var hosts, cut []string
+	var hosts, cut, waits []string
 	for _, o := range r.Outcomes {
+		if w := (*report.StoppedWait)(nil); o.Kind != report.Skipped && errors.As(o.Err, &w) {
+			waits = append(waits, shortened(v.inline(fmt.Sprintf("%s, for %s: %v", w.What, w.Waited.Round(time.Second), w.Last))))
+		}
 		switch o.Kind {
 		case report.Cut:
 			cut = append(cut, string(o.Change.ID)+": its result is unknown")
@@ -104,6 +108,9 @@ func (v View) stopped(r report.Report, count map[report.Kind]int, took time.Dura
 	}
 	for _, what := range listing.First(cut, maxFailures) {
 		b.WriteString("\n  cut off: " + what)
+	}
+	for _, what := range listing.First(waits, maxFailures) {
+		b.WriteString("\n  was waiting for: " + what)
 	}
 	for i, h := range hosts {
 		hosts[i] = fmt.Sprintf("%s %d", h, left[h])

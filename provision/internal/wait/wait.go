@@ -9,6 +9,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/plan/report"
 )
 
 // Condition is a condition to wait for.
@@ -131,8 +132,7 @@ func ended(ctx context.Context, c Condition, waited time.Duration, last error) e
 	if ctx.Err() == nil {
 		return &TimeoutError{What: c.What, Waited: waited, Last: last, given: c.Given}
 	}
-	return fmt.Errorf("stopped waiting for %s after %s (%v): %w",
-		c.What, waited.Round(time.Second), last, context.Cause(ctx))
+	return &report.StoppedWait{What: c.What, Waited: waited, Last: last, Cause: context.Cause(ctx)}
 }
 
 func isContext(err error) bool {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/droverctl/drover/provision/plan"
@@ -122,3 +123,17 @@ func Visit(sink Sink, now func() time.Time, host, what string, do func() error) 
 	sink.Event(Event{Time: ended, Kind: kind, Host: host, Text: what, Err: err, Took: ended.Sub(began)})
 	return err
 }
+
+// StoppedWait is the error of a wait that was still going on when the run was stopped.
+type StoppedWait struct {
+	What   string // completes "waiting for"
+	Waited time.Duration
+	Last   error // why the condition was not met
+	Cause  error // why the run was stopped
+}
+
+func (e *StoppedWait) Error() string {
+	return fmt.Sprintf("stopped waiting for %s after %s (%v): %v", e.What, e.Waited.Round(time.Second), e.Last, e.Cause)
+}
+
+func (e *StoppedWait) Unwrap() error { return e.Cause }
