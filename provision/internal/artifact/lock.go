@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/renameio/v2"
@@ -25,6 +26,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // Lock pins the expected digests of release files (binaries, archives and manifests) and of images. It is stored in
@@ -117,10 +119,9 @@ type Fetcher struct {
 
 // NewFetcher returns a Fetcher that downloads to this machine. cache is a directory, or "" for none.
 func NewFetcher(c *inventory.Cluster, cache string) Fetcher {
-	dialer := net.Dialer{Timeout: 10 * time.Second}
+	dialer := net.Dialer{Timeout: wait.Factor(c.TimeoutFactor).Times(10 * time.Second)}
 	return Fetcher{Cluster: c, Cache: cache, Client: &http.Client{
-		Timeout:   10 * time.Minute,
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: 10 * time.Second},
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: dialer.Timeout},
 	}}
 }
 
@@ -229,8 +230,22 @@ func (l *limitedBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// stallLimit is how long a download may bring no data.
+const stallLimit = 10 * time.Minute
+
+// arrivals is set by each write.
+type arrivals struct{ atomic.Bool }
+
+func (a *arrivals) Write(p []byte) (int, error) {
+	a.Store(true)
+	return len(p), nil
+}
+
 // fetch downloads url and writes the body to to. It does not verify a digest.
 func (f Fetcher) fetch(ctx context.Context, url string, to io.Writer) error {
+	var data arrivals
+	ctx, cancel := wait.While(ctx, wait.Stretch(ctx, stallLimit), func(context.Context) bool { return data.Swap(false) })
+	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
@@ -243,7 +258,7 @@ func (f Fetcher) fetch(ctx context.Context, url string, to io.Writer) error {
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("fetch %s: %s", url, resp.Status)
 	}
-	n, err := io.Copy(to, resp.Body)
+	n, err := io.Copy(to, io.TeeReader(resp.Body, &data))
 	if err != nil {
 		return fmt.Errorf("fetch %s: %w", url, err)
 	}
