@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,11 +80,12 @@ func (h hostSessions) up(name string, peer netip.Addr) bool {
 const settleTime = 3 * time.Second
 
 // renewed waits until the selected sessions of all hosts in h are established anew, and still are after settleTime.
-func (h hostSessions) renewed(ctx context.Context, w resource.Env, what string, limit time.Duration, selected func(bgp.Session) bool) error {
+// given is the operator's limit, or 0 for sessionLimit.
+func (h hostSessions) renewed(ctx context.Context, w resource.Env, what string, given time.Duration, selected func(bgp.Session) bool) error {
 	pending := slices.Sorted(maps.Keys(h))
 	var since time.Time // since when all have been new
 	return wait.For(ctx, wait.Condition{
-		What: what, Limit: limit, Every: time.Second, Obstacle: w.NoWrites,
+		What: what, Limit: cmp.Or(given, sessionLimit), Given: given > 0, Every: time.Second, Obstacle: w.NoWrites,
 		Check: func(ctx context.Context) error {
 			now, err := readSessions(ctx, w, pending)
 			if err != nil {

@@ -73,7 +73,7 @@ func (p Passwords) OfBigIP(f5 inventory.BigIP, needs []plan.ID) resource.Step {
 			if err != nil {
 				return err
 			}
-			limit := sessionLimit
+			var limit time.Duration
 			if f5.Manage == inventory.ManageSSH {
 				peering := p.Kept.Peering(p.Cluster, f5)
 				peering.Auth = bgp.Auth{Password: f5.Password, NoPassword: f5.NoPassword, Replace: true}
@@ -177,7 +177,7 @@ func (p Passwords) OfMesh(password inventory.Secret, needs []plan.ID) resource.S
 			for _, h := range hosts {
 				addresses[h.Address] = true
 			}
-			return before.renewed(ctx, w, "the new sessions between the hosts", sessionLimit, func(s bgp.Session) bool { return addresses[s.Peer] })
+			return before.renewed(ctx, w, "the new sessions between the hosts", 0, func(s bgp.Session) bool { return addresses[s.Peer] })
 		},
 	}
 }
