@@ -156,3 +156,12 @@ func TestTheEndTellsWhatWasLeft(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAStoppedRunSaysWhatItWaitedFor(t *testing.T) {
+	w := &report.StoppedWait{What: "n1 to be Ready", Waited: time.Minute, Last: errors.New("no network"), Cause: errors.New("the deadline")}
+	var out bytes.Buffer
+	err := view.View{Out: &out}.Report(report.Report{Stopped: w.Cause, Outcomes: []report.Outcome{{Kind: report.Left, Err: w}, {Kind: report.Skipped, Err: w}}})
+	if err != nil || strings.Count(out.String(), "  was waiting for: n1 to be Ready, for 1m0s: no network\n") != 1 {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}
