@@ -174,8 +174,15 @@ func (b *builder) workloads(needs []plan.ID) {
 		}
 		return api.RolledOut(ctx, away, keys...)
 	}
+	// A change of calico-node restarts it host by host, and the run is not done before that has ended.
+	var rolls []plan.ID
+	for _, o := range b.release {
+		if kube.KeyOf(o) == CalicoNode() {
+			rolls = append(rolls, resource.ObjectID(o))
+		}
+	}
 	b.add(resource.Gate{Name: gateWorkloads, What: "Calico and CoreDNS to run everywhere", Limit: 5 * time.Minute, Needs: needs, Reported: true,
-		Pullers: there, Check: rolledOut, Anew: afterHeartbeats(there, leaseVersions, func(ctx context.Context, c *cluster.Client) error {
+		Again: rolls, Rolls: CalicoNode(), Pullers: there, Check: rolledOut, Anew: afterHeartbeats(there, leaseVersions, func(ctx context.Context, c *cluster.Client) error {
 			if err := rolledOut(ctx, c); err != nil {
 				return err
 			}

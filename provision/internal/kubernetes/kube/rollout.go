@@ -97,7 +97,7 @@ func (c *Client) podsOnUnreachable(ctx context.Context, namespace string, select
 		if l.nodes > 0 && isUnschedulable(p) {
 			l.unschedulable++
 		}
-		if !slices.Contains(down, p.Spec.NodeName) || p.DeletionTimestamp != nil {
+		if !slices.Contains(down, p.Spec.NodeName) || p.DeletionTimestamp != nil || finished(&p) {
 			continue // the pod is on a reachable node, or is already being replaced
 		}
 		l.pods++

@@ -6,11 +6,11 @@ firewall() {
     sed -nE 's,^### tuple ### allow[^ ]* (tcp|any) ([^ ]*) 0.0.0.0/0 any 0.0.0.0/0 .*in( comment=.*)?$,open ufw \2,p' "$root/etc/ufw/user.rules"
   fi
   rules=$(ask nft -t list table inet firewalld) || return 0
-  timeout 20 firewall-cmd --get-default-zone | sed 's/^/default /'
-  timeout 20 firewall-cmd --get-active-zones | while read -r first rest; do
+  timeout $((20 * ${DROVER_FACTOR:-1})) firewall-cmd --get-default-zone | sed 's/^/default /'
+  timeout $((20 * ${DROVER_FACTOR:-1})) firewall-cmd --get-active-zones | while read -r first rest; do
     case $first in *:) echo "bound $zone $rest" ;; *) zone=$first ;; esac
   done
-  case $(timeout 20 firewall-cmd --version) in [01].*) echo flushes ;; esac
+  case $(timeout $((20 * ${DROVER_FACTOR:-1})) firewall-cmd --version) in [01].*) echo flushes ;; esac
   printf '%s\n' "$rules" | while read -r a b c rest; do
     case "$a $b $rest" in
     'chain '*) zone=${b#filter_IN_}; zone=${zone%_allow} ;;

@@ -1,5 +1,5 @@
 has() { command -v "$1" >/dev/null; }
-ask() { timeout 5 "$@" 2>/dev/null; }
+ask() { timeout $((5 * ${DROVER_FACTOR:-1})) "$@" 2>/dev/null; }
 is_set() { [ -f "$root$1" ] && grep -qiE "^$2=\"?$3" "$root$1"; } # FILE NAME VALUE
 
 # find_tools finds the programs that show the host's rules. $nft is set if nft is installed. $xt lists the variants of
@@ -83,10 +83,10 @@ drops() {
     esac
   done
   for x in $xt; do
-    case "$x $(ask "$x" -w 2 -S FORWARD)" in
+    case "$x $(ask "$x" -w $((2 * ${DROVER_FACTOR:-1})) -S FORWARD)" in
       # Calico's rules there are about to go. Only a rule for the pods' network is sure to take their place.
-      'iptables-legacy -P FORWARD DROP'*cali-FORWARD*) ask "$x" -w 2 -S | grep -qe "-d $pods .*-j ACCEPT" ;;
-      *' -P FORWARD DROP'*) accepts FORWARD "$x" -w 2 -S ;;
+      'iptables-legacy -P FORWARD DROP'*cali-FORWARD*) ask "$x" -w $((2 * ${DROVER_FACTOR:-1})) -S | grep -qe "-d $pods .*-j ACCEPT" ;;
+      *' -P FORWARD DROP'*) accepts FORWARD "$x" -w $((2 * ${DROVER_FACTOR:-1})) -S ;;
     esac || echo "drops $x ip filter FORWARD"
   done
 }

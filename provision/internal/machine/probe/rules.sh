@@ -28,7 +28,7 @@ proxy_rules() {
 calico_rules() {
   shown_by='' legacy=''
   for x in ${nft:+nft} $xt; do
-    if [ "$x" = nft ]; then look nft -t list chain ip filter FORWARD; else look "$x" -w 2 -S FORWARD; fi || { blind=yes; continue; }
+    if [ "$x" = nft ]; then look nft -t list chain ip filter FORWARD; else look "$x" -w $((2 * ${DROVER_FACTOR:-1})) -S FORWARD; fi || { blind=yes; continue; }
     case $out in *cali-*) shown_by=${shown_by:-$x}; [ "$x" = iptables-legacy ] && legacy=yes ;; esac
   done
   # Without iptables, Felix has chosen the legacy tables unless it was pinned. Only it loads their table raw.
