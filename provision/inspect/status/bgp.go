@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // This file reports the cluster's BGP sessions: between each host's BIRD (Calico's BGP daemon) and the F5 BIG-IP
@@ -70,6 +72,9 @@ type MeshStatus struct {
 	Want int      `json:"want"`           // expected sessions
 	Down []string `json:"down,omitempty"` // "kube-node-2: Active"
 	Why  string   `json:"why,omitempty"`  // why the host could not be read
+
+	// WaitsFor names the peers whose routes the host's BIRD awaits after its start. It announces nothing until then.
+	WaitsFor []string `json:"waits_for,omitempty"`
 }
 
 // OtherSession is a session with a peer outside the inventory.
@@ -96,6 +101,12 @@ func (b BGPStatus) Problems() (lines []string) {
 func (b BGPStatus) problems() (ps problems) {
 	const seeCalico = "see that calico-node runs there: `kubectl -n kube-system get pods -o wide`"
 	const bothEnds = "`drover bgp status` shows both ends"
+	for _, m := range b.Mesh { // first, because it explains missing routes
+		if len(m.WaitsFor) > 0 {
+			ps.add(harmRoutes, "bring those sessions up, or wait: BIRD goes on four minutes after its start",
+				"%s: it announces nothing yet: its BIRD has just started, and waits for %s", m.Host, listing.Short(m.WaitsFor, maxCauses))
+		}
+	}
 	for _, f5 := range b.BigIPs {
 		configure := "`drover apply` configures the BIG-IP"
 		if f5.Manage != inventory.ManageSSH {
@@ -142,7 +153,7 @@ func (o *Observation) BGP(ctx context.Context) BGPStatus {
 	for _, h := range o.Cluster.Hosts() {
 		out.Mesh = append(out.Mesh, o.mesh(h, nodes))
 		for _, session := range nodes[h.Name].sessions {
-			if !o.known(session.Peer) {
+			if o.peerName(session.Peer) == "" {
 				out.Others = append(out.Others, OtherSession{h.Name, session.Peer.String(), *end(session)})
 			}
 		}
@@ -261,7 +272,7 @@ func (o *Observation) bigIPSessions(ctx context.Context, b inventory.BigIP) ([]b
 // mesh counts a host's sessions with other hosts. A full mesh expects one with each. With route reflectors, only
 // those that BIRD lists count.
 func (o *Observation) mesh(h inventory.Host, nodes map[string]birdAnswer) MeshStatus {
-	out := MeshStatus{Host: h.Name, Why: nodes[h.Name].why}
+	out := MeshStatus{Host: h.Name, Why: nodes[h.Name].why, WaitsFor: o.awaited(nodes[h.Name].sessions)}
 	if out.Why != "" {
 		return out
 	}
@@ -283,10 +294,30 @@ func (o *Observation) mesh(h inventory.Host, nodes map[string]birdAnswer) MeshSt
 	return out
 }
 
-// known reports whether an address belongs to a host or BIG-IP of the inventory.
-func (o *Observation) known(peer netip.Addr) bool {
-	_, host := o.Cluster.HostAt(peer)
-	return host || slices.ContainsFunc(o.Cluster.BigIPs, func(b inventory.BigIP) bool { return b.PeerAddress == peer })
+// awaited names the peers that keep a host from announcing its routes on its established sessions.
+func (o *Observation) awaited(sessions []bgp.Session) (names []string) {
+	if !slices.ContainsFunc(sessions, func(s bgp.Session) bool { return s.Waits }) {
+		return nil
+	}
+	for _, s := range sessions {
+		if s.Awaited {
+			names = append(names, cmp.Or(o.peerName(s.Peer), s.Peer.String()))
+		}
+	}
+	return names
+}
+
+// peerName returns the name of the inventory's host or BIG-IP at an address, or "".
+func (o *Observation) peerName(peer netip.Addr) string {
+	if h, ok := o.Cluster.HostAt(peer); ok {
+		return h.Name
+	}
+	for _, b := range o.Cluster.BigIPs {
+		if b.PeerAddress == peer {
+			return b.Name
+		}
+	}
+	return ""
 }
 
 // noSession is the state of a session that an end does not list.

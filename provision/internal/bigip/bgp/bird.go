@@ -32,7 +32,7 @@ func ParseBIRD(text string) ([]Session, error) {
 		case strings.Join(words, " ") == strings.Join(birdHeader, " "):
 			header = true
 		case !header:
-		case len(words) > 3 && (words[3] == "up" || words[3] == "down" || words[3] == "start"):
+		case len(words) > 3 && !strings.HasSuffix(words[0], ":") && (words[1] == "BGP" || words[2] == "master"): // a row, in any state
 			s, ok, err := birdRow(words)
 			if err != nil {
 				return nil, err
@@ -64,22 +64,29 @@ func birdRow(words []string) (Session, bool, error) {
 		return Session{}, false, fmt.Errorf("BIRD's protocol %q is named after no address", words[0])
 	}
 	// Without a BGP state, the protocol was not started, or was stopped.
-	s := Session{Peer: peer, Name: words[0], State: "Idle", Reason: words[3]}
+	s := Session{Peer: peer, Name: words[0], State: "Idle", Reason: words[3], Waits: words[3] == "wait"}
 	if len(words) > 4 {
 		s.Uptime = words[4]
 	}
-	if len(words) > 5 {
+	switch {
+	case len(words) <= 5:
+	case words[3] == "down" || words[3] == "flush": // only the last error follows
+		s.Reason = strings.Join(words[5:], " ")
+	default:
 		s.State, s.Reason = State(words[5]), strings.Join(words[6:], " ")
 	}
 	return s, true, nil
 }
 
-// birdDetail reads the peer's AS number or the route counts from one of the detail lines below a row.
+// birdDetail reads the peer's AS number, the route counts or the state of a graceful restart from a line below a row.
 func (s *Session) birdDetail(line string) {
 	if rest, ok := strings.CutPrefix(line, "Neighbor AS:"); ok {
 		if as, err := strconv.ParseUint(strings.TrimSpace(rest), 10, 32); err == nil {
 			s.AS = uint32(as)
 		}
+	}
+	if rest, ok := strings.CutPrefix(line, "GR recovery:"); ok {
+		s.Awaited = strings.Contains(rest, "pending")
 	}
 	if m := birdRoutes.FindStringSubmatch(line); m != nil {
 		s.Prefixes, _ = strconv.Atoi(m[1])

@@ -19,6 +19,9 @@ type Session struct {
 	Announced int    // number of prefixes sent; only reported by BIRD, Calico's BGP daemon
 	Name      string // on a node, the name of BIRD's protocol; on a BIG-IP, the peer-group
 	Reason    string // why it is not established, if reported
+	// After its start, BIRD announces nothing until all peers have sent their routes, or four minutes are over. Waits
+	// marks the established sessions in that time, and Awaited those whose routes are missing.
+	Waits, Awaited bool
 }
 
 // State is a state of a BGP session, named as in RFC 4271.
