@@ -199,9 +199,9 @@ func artifactsLockCommand(a *app) *cobra.Command {
 		Long: `lock downloads every release that the cluster needs, from the mirror or from upstream,
 and writes the SHA-256 digests to the lock file (by default artifacts.lock.json beside
 the inventory). Hosts install only what matches it. If a release no longer matches its
-digest in the file, that is an error unless --replace is given. Digests are compared
-with the published checksums where the mirror has them. Verify the others yourself: a
-mirror alone proves nothing.
+digest in the file, that is an error unless --replace is given. "as published" marks a
+digest that the maker's own site confirms. Verify the others yourself: a mirror's
+checksums prove nothing.
 
 It also writes the digests of the Calico, CoreDNS and pause images, from the registry
 that hosts pull from. If that is unreachable, it still locks the releases, lists the

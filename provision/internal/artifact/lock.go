@@ -131,7 +131,7 @@ const maxDownloads = 4
 // Extend downloads releases and returns a copy of l with their digests. Existing entries stay, including those of
 // other versions, which hosts may still use. A digest that differs from the pinned one is an error, unless replace
 // is set. One that differs from the publisher's checksum file is always an error. report is called for each
-// release; published is true if that checksum file confirmed the digest.
+// release; published is true if that file confirmed the digest, and came from the publisher's own site.
 func (l Lock) Extend(ctx context.Context, f Fetcher, releases []Release, replace bool, report func(r Release, digest string, published bool)) (Lock, error) {
 	out := Lock{SchemaVersion: 1, Files: map[string]string{}, Images: l.Images}
 	maps.Copy(out.Files, l.Files) // l.Files is nil if the lock file has "files": null
@@ -148,8 +148,8 @@ func (l Lock) Extend(ctx context.Context, f Fetcher, releases []Release, replace
 			if known := l.Files[r.Path]; known != "" && known != digests[i] && !replace {
 				return &DigestError{URL(f.Cluster, r), known, digests[i]}
 			}
-			sum := f.published(ctx, r)
-			if published[i] = sum != ""; published[i] && sum != digests[i] {
+			sum, own := f.listed(ctx, r)
+			if published[i] = own; sum != "" && sum != digests[i] {
 				return fmt.Errorf("%s has digest %s, but %s says %s: it is not the published file", URL(f.Cluster, r), digests[i], URL(f.Cluster, Release{Path: r.sums()}), sum)
 			}
 			return nil
@@ -168,18 +168,28 @@ func (l Lock) Extend(ctx context.Context, f Fetcher, releases []Release, replace
 // sumLine matches a line of a file with digests: a digest, usually followed by a file name.
 var sumLine = regexp.MustCompile(`^([0-9a-f]{64})(?:\s+\*?(?:\./)?(\S+))?$`)
 
-// published returns the digest that the publisher of a release lists, or "" if it is not available.
-func (f Fetcher) published(ctx context.Context, r Release) string {
+// listed returns the digest in the checksum file of a release, or "" if it is not available. own means that the file came
+// from the publisher: not from a mirror, and by TLS through every redirect.
+func (f Fetcher) listed(ctx context.Context, r Release) (sum string, own bool) {
+	own = f.Cluster.Artifacts.Mirror == ""
+	client := *f.Client
+	client.CheckRedirect = func(to *http.Request, via []*http.Request) error {
+		if own = own && to.URL.Scheme == "https"; len(via) >= 10 {
+			return http.ErrUseLastResponse
+		}
+		return nil
+	}
+	f.Client = &client
 	var content limitedBuffer
 	if r.sums() == "" || f.fetch(ctx, URL(f.Cluster, Release{Path: r.sums()}), &content) != nil {
-		return ""
+		return "", false
 	}
 	for line := range strings.Lines(string(content.bytes)) {
 		if m := sumLine.FindStringSubmatch(strings.TrimSpace(line)); m != nil && (m[2] == "" || path.Base(m[2]) == path.Base(r.Path)) {
-			return "sha256:" + m[1]
+			return "sha256:" + m[1], own
 		}
 	}
-	return ""
+	return "", false
 }
 
 // DigestFix says what to do about a release whose digest differs from the lock.

@@ -40,7 +40,7 @@ func TestExtend(t *testing.T) {
 	sum := strings.TrimPrefix(digestOf("etcd 2"), "sha256:")
 	served["/e/v2/SHA256SUMS"] = strings.Repeat("0", 64) + "  other.tar.gz\n" + sum + " *./etcd.tar.gz\n"
 	l, reported, err := extend(false)
-	if err != nil || len(l.Files) != 3 || reported != "etcd true; kubelet false; " {
+	if err != nil || len(l.Files) != 3 || reported != "etcd false; kubelet false; " {
 		t.Fatalf("%v, %q, %v", l.Files, reported, err)
 	}
 
@@ -60,6 +60,40 @@ func TestExtend(t *testing.T) {
 	served["/k/v2/kubelet.sha256"] = strings.Repeat("0", 64)
 	if _, _, err := extend(true); err == nil || !strings.Contains(err.Error(), "it is not the published file") {
 		t.Errorf("it is not what its maker publishes: %v", err)
+	}
+}
+
+// sites answers the requests to all hosts.
+type sites http.HandlerFunc
+
+func (s sites) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	s(w, r)
+	return w.Result(), nil
+}
+
+func TestOnlyTheMakersSumCountsAsPublished(t *testing.T) {
+	for _, test := range []struct {
+		mirror, redirect string
+		want             bool
+	}{{"", "", true}, {"", "https://cdn.example/sums", true}, {"", "http://cdn.example/sums", false}, {"https://mirror.example", "", false}} {
+		client := &http.Client{Transport: sites(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case strings.HasSuffix(r.URL.Path, ".tar.gz"):
+				fmt.Fprint(w, "etcd")
+			case test.redirect != "" && r.URL.Host != "cdn.example":
+				http.Redirect(w, r, test.redirect, http.StatusFound)
+			default:
+				fmt.Fprintf(w, "%064d  other.tar.gz\n%s *./etcd.tar.gz\n", 0, strings.TrimPrefix(digestOf("etcd"), "sha256:"))
+			}
+		})}
+		f := Fetcher{Client: client, Cluster: &inventory.Cluster{Artifacts: inventory.Artifacts{Mirror: test.mirror}}}
+		var got bool
+		_, err := Lock{}.Extend(t.Context(), f, []Release{{Component: "etcd", Path: "maker.example/etcd.tar.gz"}}, false,
+			func(_ Release, _ string, published bool) { got = published })
+		if err != nil || got != test.want {
+			t.Errorf("%+v: %v, %v", test, got, err)
+		}
 	}
 }
 
