@@ -24,7 +24,7 @@ type Options struct {
 // Lock downloads every release file (binary, archive or manifest) that the inventory needs, and pins its
 // digest in the lock file, along with the digests of the cluster's images. Existing digests are replaced only on
 // request. The digests of releases are saved even if those of images cannot be resolved. onLocked is called for
-// each pinned digest; published is true if the digest matches the publisher's checksum file.
+// each pinned digest; published is true if the digest matches the checksum file on the publisher's own site.
 func Lock(ctx context.Context, c *inventory.Cluster, o Options, onLocked func(component, version, digest string, published bool)) error {
 	have, err := artifact.ReadLock(c.Artifacts.Lock)
 	if err != nil {
@@ -63,7 +63,10 @@ func Lock(ctx context.Context, c *inventory.Cluster, o Options, onLocked func(co
 	if err != nil {
 		return fmt.Errorf("calico: %w", err)
 	}
-	images := append([]string{artifact.PauseImage(c), artifact.CoreDNSImage(c)}, calico.Images(release)...)
+	images := []string{artifact.PauseImage(c), artifact.CoreDNSImage(c)}
+	for _, image := range calico.Images(release) {
+		images = append(images, lock.CalicoImage(image))
+	}
 	lock, unlocked := lock.ExtendImages(ctx, from, images, o.ReplaceImages, func(image, digest string) {
 		name := artifact.Untagged(image)
 		onLocked(name, strings.TrimPrefix(image, name+":"), digest, false)

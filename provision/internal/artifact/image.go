@@ -56,6 +56,25 @@ func (l Lock) Image(c *inventory.Cluster, image string) string {
 	return image
 }
 
+// OnQuay returns the name on quay.io of an image of Calico on Docker Hub, and any other name as it is.
+func OnQuay(image string) string {
+	if rest, ok := strings.CutPrefix(image, "docker.io/calico/"); ok {
+		return "quay.io/calico/" + rest
+	}
+	return image
+}
+
+// CalicoImage returns the name by which hosts pull an image of Calico's manifest. That is the one on quay.io, because
+// Docker Hub limits pulls. But a version that is locked on Docker Hub stays there, also if the mirror registry changes.
+func (l Lock) CalicoImage(image string) string {
+	for key := range l.Images {
+		if strings.HasSuffix("/"+key, "/"+image) {
+			return image
+		}
+	}
+	return OnQuay(image)
+}
+
 // Pulled returns the name that containerd gives an image: with a digest, the tag is removed.
 func Pulled(image string) string {
 	tagged, digest, locked := strings.Cut(image, "@")

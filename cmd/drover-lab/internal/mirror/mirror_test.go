@@ -139,6 +139,7 @@ func TestRegistryPull(t *testing.T) {
 		"pause@" + pause.Digest:          pause.Digest,
 		"calico/node:v3.30.1":            node.Digest,
 		"docker.io/calico/node:v3.30.1":  node.Digest,
+		"quay.io/calico/node:v3.30.1":    node.Digest,
 		"library/busybox:1.36":           busybox.Digest,
 		"docker.io/library/busybox:1.36": busybox.Digest,
 	} {

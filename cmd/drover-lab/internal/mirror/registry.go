@@ -73,7 +73,11 @@ func (s *images) add(image components.Image) error {
 	}
 	entry := manifest{raw: raw, mediaType: string(m.MediaType), digest: image.Digest}
 	repo := ref.Context()
-	for _, r := range []string{repo.RepositoryStr(), registryName(repo.Registry) + "/" + repo.RepositoryStr()} {
+	names := []string{repo.RepositoryStr(), registryName(repo.Registry) + "/" + repo.RepositoryStr()}
+	if strings.HasPrefix(image.Name, "docker.io/calico/") { // its makers publish it in both places
+		names = append(names, "quay.io/"+repo.RepositoryStr())
+	}
+	for _, r := range names {
 		s.manifests[r+"@"+image.Digest] = entry
 		s.manifests[r+":"+ref.Identifier()] = entry
 		s.tags[r] = append(s.tags[r], ref.Identifier())

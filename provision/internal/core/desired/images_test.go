@@ -81,3 +81,20 @@ func TestImagesArePulledByTheNamesOfPods(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestCalicoComesFromQuay(t *testing.T) {
+	b := newBuilder(Inputs{Cluster: load(t, examples[0], sure), CalicoManifest: manifest(t)})
+	if err := b.calico(); err != nil {
+		t.Fatal(err)
+	}
+	if got := b.networkImages()[1:]; !slices.Equal(got, []string{"quay.io/calico/cni:v3.30.1", "quay.io/calico/node:v3.30.1"}) {
+		t.Errorf("%q", got)
+	}
+	for wanted, stays := range map[string]bool{
+		"quay.io/calico/node:v3.30.1@sha256:2": true, "quay.io/calico/node:v3.30.2": false, "docker.io/calico/node:v3.30.1@sha256:2": false,
+	} {
+		if otherRegistry(wanted, "docker.io/calico/node:v3.30.1@sha256:1") != stays {
+			t.Errorf("with %s, what runs is to stay: %v", wanted, stays)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 )
 
@@ -45,7 +46,8 @@ func keepRunning(ctx context.Context, api getter, set *unstructured.Unstructured
 }
 
 // sameImages returns a copy of set that keeps live's image references where the two differ only by an @digest
-// suffix. Such an image is pinned to its digest at the next version change.
+// suffix. Such an image is pinned to its digest at the next version change. An image of Calico also keeps its
+// registry until then.
 func sameImages(set, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	set = set.DeepCopy()
 	for _, kind := range []string{"initContainers", "containers"} {
@@ -58,7 +60,7 @@ func sameImages(set, live *unstructured.Unstructured) (*unstructured.Unstructure
 		for _, c := range wanted {
 			c, _ := c.(map[string]any)
 			image, _ := c["image"].(string)
-			if runs := has[c["name"]]; strings.HasPrefix(image, runs+"@") || strings.HasPrefix(runs, image+"@") {
+			if runs := has[c["name"]]; strings.HasPrefix(image, runs+"@") || strings.HasPrefix(runs, image+"@") || otherRegistry(image, runs) {
 				c["image"] = runs
 			}
 		}
@@ -70,6 +72,13 @@ func sameImages(set, live *unstructured.Unstructured) (*unstructured.Unstructure
 		}
 	}
 	return set, nil
+}
+
+// otherRegistry reports whether a and b are one version of an image of Calico, on Docker Hub and on quay.io.
+func otherRegistry(a, b string) bool {
+	a, _, _ = strings.Cut(a, "@")
+	b, _, _ = strings.Cut(b, "@")
+	return a != b && artifact.OnQuay(a) == artifact.OnQuay(b)
 }
 
 // trimCalicoNode returns the calico-node DaemonSet without unneededContainers and with less frequent probes. If

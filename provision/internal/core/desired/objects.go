@@ -59,7 +59,7 @@ func (b *builder) objects() error {
 // calico prepares Calico's objects: b.release from its release manifest, and b.network, which configures it and
 // has the Secrets with BGP passwords.
 func (b *builder) calico() (err error) {
-	image := func(ref string) string { return b.Lock.Image(b.Cluster, ref) }
+	image := func(ref string) string { return b.Lock.Image(b.Cluster, b.Lock.CalicoImage(ref)) }
 	if b.release, err = calico.Patch(b.CalicoManifest, calico.Options{Endpoint: b.Cluster.API.Endpoint, Image: image}); err != nil {
 		return fmt.Errorf("calico: %w", err)
 	}
