@@ -37,13 +37,13 @@ var etcdSpec = componentSpec("etcd", "The database of the cluster, on the master
 		help: "The operators' public keys, of age or SSH, that backups are encrypted for. With them, the directory and the command get backups instead of snapshots."},
 )
 
-var runcSpec = componentSpec("runc", "The program that starts containers. Containers that run are left alone.", `"1.3.6"`, "")
+var runcSpec = componentSpec("runc", "The program that starts containers. Containers that run are left alone.", `"1.5.4"`, "")
 
 var cniSpec = componentSpec("cni", "The standard plugins for the network of pods. Pods that run are left alone.", `"1.9.1"`, "")
 
 var pauseSpec = componentSpec("pause", "The image that holds the network of each pod.", `"3.10.1"`, "containerd")
 
-var containerdSpec = componentSpec("containerd", "The container runtime. Containers go on while it restarts.", `"2.2.9"`, "containerd",
+var containerdSpec = componentSpec("containerd", "The container runtime. Containers go on while it restarts.", `"2.3.8"`, "containerd",
 	attrSpec{name: "systemd_cgroup", example: `true`, restarts: "containerd, kubelet",
 		help: "Whether systemd manages the control groups of containers. `false` is for hosts that are containers themselves."},
 	attrSpec{name: "restrict_oom_score_adj", example: `true`,

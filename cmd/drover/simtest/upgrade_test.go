@@ -18,8 +18,8 @@ import (
 func newer(t *testing.T, f *fleettest.Fleet) {
 	t.Helper()
 	f.Settings = `etcd { version = "3.6.99" }
-containerd { version = "2.2.99" }
-runc { version = "1.3.99" }
+containerd { version = "2.3.99" }
+runc { version = "1.5.99" }
 cni { version = "1.9.99" }
 `
 	f.Add(0)
@@ -103,7 +103,7 @@ func TestUpgrade(t *testing.T) {
 	if out := told(t, f, 0, "check"); out != "" {
 		t.Errorf("after it, check says:\n%s", out)
 	}
-	if has := links(f.Host("kube-node-2")); has["kubelet/current"] != "1.37.3" || has["runc/current"] != "1.3.99" || has["kubelet/previous"] != "" {
+	if has := links(f.Host("kube-node-2")); has["kubelet/current"] != "1.37.3" || has["runc/current"] != "1.5.99" || has["kubelet/previous"] != "" {
 		t.Errorf("%v", has)
 	}
 	says(t, said(t, f, 0, "upgrade", "--auto-approve"), "nothing to do")
@@ -146,7 +146,7 @@ func TestUpgradeToABrokenContainerd(t *testing.T) {
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
 	was := links(f.Host("kube-node-1"))
 	newer(t, f)
-	f.BrokenRelease = "containerd 2.2.99"
+	f.BrokenRelease = "containerd 2.3.99"
 	says(t, said(t, f, 1, "upgrade", "--auto-approve"), fmt.Sprintf("it runs containerd %s, runc %s, cni-plugins %s again, as before",
 		was["containerd/current"], was["runc/current"], was["cni-plugins/current"]))
 	for _, h := range f.Hosts {
@@ -168,11 +168,11 @@ func TestUpgradeToABrokenContainerd(t *testing.T) {
 func TestUpgradeOfRuncAlone(t *testing.T) {
 	t.Parallel()
 	f := settled(t, fleettest.Config{Masters: 1, Nodes: 1})
-	f.Settings = "runc { version = \"1.3.99\" }\ncni { version = \"1.9.99\" }\n"
+	f.Settings = "runc { version = \"1.5.99\" }\ncni { version = \"1.9.99\" }\n"
 	kubernetes(t, f, "1.37.2")
 	order := restarts(f)
 	said(t, f, 0, "upgrade", "--auto-approve")
-	if has := links(f.Host("kube-node-1")); len(order()) > 0 || has["runc/current"] != "1.3.99" || has["runc/previous"]+has["cni-plugins/previous"] != "" {
+	if has := links(f.Host("kube-node-1")); len(order()) > 0 || has["runc/current"] != "1.5.99" || has["runc/previous"]+has["cni-plugins/previous"] != "" {
 		t.Errorf("it restarted %q, and left %v", order(), has)
 	}
 	inSync(t, f)

@@ -46,11 +46,13 @@ func declare(tb testing.TB, f *fleettest.Fleet, version, settings string, flags 
 	must(tb, measured(tb, f.Command(drover, append([]string{"artifacts", "lock"}, flags...)...), ""), 0)
 }
 
-// earlier returns a cluster of Kubernetes 1.36.
+const earlierContainerd = "containerd { version = \"2.2.9\" }\n"
+
+// earlier returns a cluster of Kubernetes 1.36 and containerd 2.2.
 func earlier(tb testing.TB, conf fleettest.Config) *fleettest.Fleet {
 	tb.Helper()
 	f := fleettest.New(tb, drover, conf)
-	declare(tb, f, "1.36.7", "")
+	declare(tb, f, "1.36.7", earlierContainerd)
 	must(tb, measured(tb, f.Command(drover, "apply", "--auto-approve"), ""), 0)
 	f.Forget()
 	return f
@@ -303,7 +305,7 @@ func TestMinorUpgradeKilled(t *testing.T) {
 			t.Parallel()
 			var runs atomic.Int64
 			s := scene{masters: v.masters, nodes: 1, command: []string{"upgrade", "--all"}, before: func(t *testing.T, f *fleettest.Fleet) {
-				declare(t, f, "1.36.7", "")
+				declare(t, f, "1.36.7", earlierContainerd)
 				apply(t, f)
 				if declare(t, f, v.version, v.settings); v.back {
 					said(t, f, 0, "upgrade", "--auto-approve")

@@ -107,6 +107,8 @@ func TestRecipes(t *testing.T) {
 		"github.com/etcd-io/etcd/releases/download/v3.6.16/etcd-v3.6.16-linux-" + arch() + ".tar.gz",
 		"github.com/containerd/containerd/releases/download/v2.2.9/containerd-2.2.9-linux-" + arch() + ".tar.gz",
 		"github.com/opencontainers/runc/releases/download/v1.3.6/runc." + arch(),
+		"github.com/containerd/containerd/releases/download/v2.3.8/containerd-2.3.8-linux-" + arch() + ".tar.gz",
+		"github.com/opencontainers/runc/releases/download/v1.5.4/runc." + arch(),
 		"github.com/containernetworking/plugins/releases/download/v1.9.1/cni-plugins-linux-" + arch() + "-v1.9.1.tgz",
 		"raw.githubusercontent.com/projectcalico/calico/v3.30.1/manifests/calico.yaml",
 	} {

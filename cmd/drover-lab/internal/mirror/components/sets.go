@@ -23,12 +23,11 @@ const (
 // stripped has the linker flags that drop symbols and debug information, a third of a program's size.
 const stripped = "-s -w"
 
-// nextPatch is the name prefix of the sets that hold the next patch release of another set. Only the long-running
-// upgrade test (make soak) uses them.
+// nextPatch is the name prefix of the sets that hold the next patch release of another set.
 const nextPatch = "next-"
 
-// otherMinor is the name prefix of the sets that hold a neighbouring minor version of another set: the one before
-// for Kubernetes, the one after for etcd and containerd. Only the tests of minor upgrades (make soak) use them.
+// otherMinor is the name prefix of the sets that hold another minor version of a set: a later one for etcd, an
+// earlier one for the others.
 const otherMinor = "minor-"
 
 // named fixes the name argument of a recipe function that serves several versions. The name selects the file
@@ -40,7 +39,7 @@ func named(name string, set func(fs.FS, string) (recipe, error)) func(fs.FS) (re
 // recipes returns all sets. Small ones come first, so that a broken build environment fails early.
 func recipes(files fs.FS) ([]recipe, error) {
 	makers := []func(fs.FS) (recipe, error){
-		pauseSet, runcSet, cniSet, named("etcd", etcdSet), named("containerd", containerdSet), corednsSet, calicoSet,
+		pauseSet, named("runc", runcSet), cniSet, named("etcd", etcdSet), named("containerd", containerdSet), corednsSet, calicoSet,
 	}
 	kubernetes, err := fs.Glob(files, "components/kubernetes*.mod")
 	if err != nil {
@@ -50,7 +49,7 @@ func recipes(files fs.FS) ([]recipe, error) {
 		name := strings.TrimSuffix(path.Base(file), ".mod")
 		makers = append(makers, named(name, kubernetesSet))
 	}
-	makers = append(makers, named(nextPatch+"etcd", etcdSet), named(nextPatch+"kubernetes", kubernetesSet), kubeadmSet,
+	makers = append(makers, named(nextPatch+"etcd", etcdSet), named(nextPatch+"kubernetes", kubernetesSet), kubeadmSet, named(otherMinor+"runc", runcSet),
 		named(otherMinor+"etcd", etcdSet), named(otherMinor+"containerd", containerdSet), named(otherMinor+"kubernetes", kubernetesSet))
 	var all []recipe
 	for _, make := range makers {
@@ -97,8 +96,8 @@ func pauseSet(files fs.FS) (recipe, error) {
 	}, nil
 }
 
-func runcSet(files fs.FS) (recipe, error) {
-	r, err := moduleSet(files, "runc", "github.com/opencontainers/runc", gotool.Build{
+func runcSet(files fs.FS, name string) (recipe, error) {
+	r, err := moduleSet(files, name, "github.com/opencontainers/runc", gotool.Build{
 		LDFlags: stripped + " -linkmode external -extldflags -static",
 		Tags:    "seccomp urfave_cli_no_docs netgo osusergo", CGO: true,
 	})
