@@ -15,9 +15,22 @@ type Versions struct {
 // DefaultVersions returns the versions of a new cluster whose inventory sets none.
 func DefaultVersions() Versions {
 	c := defaults(nil)
+	return c.Versions()
+}
+
+// Versions returns the versions that the inventory sets, and the defaults for the others.
+func (c *Cluster) Versions() Versions {
 	return Versions{
 		Kubernetes: c.Kubernetes, Etcd: c.Etcd.Version, Containerd: c.Containerd.Version, Runc: c.Runc.Version,
 		CNI: c.CNI.Version, Pause: c.Pause.Version, CoreDNS: c.CoreDNS.Version, Calico: c.Calico.Version,
+	}
+}
+
+// ByName returns the versions by the components' names in the inventory.
+func (v Versions) ByName() map[string]string {
+	return map[string]string{
+		"kubernetes": v.Kubernetes, "etcd": v.Etcd, "containerd": v.Containerd, "runc": v.Runc,
+		"cni": v.CNI, "pause": v.Pause, "coredns": v.CoreDNS, "calico": v.Calico,
 	}
 }
 

@@ -26,6 +26,25 @@ func formerDrover(t *testing.T, commit string) string {
 	return binary
 }
 
+// madeBy has the drover of 98f26887 make the cluster, with its own defaults and lock file.
+func (c *cluster) madeBy(t *testing.T, binary string) {
+	s := c.shape
+	s.Containerd = "2.2.9"
+	named := c.inventory(t, c.Name+"-former", s) // only for the lab, which serves the versions that it names
+	if err := os.WriteFile(named, []byte(read(t, named)+"runc { version = \"1.3.6\" }\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c.Must(t, "up", named)
+	s.Containerd, s.Lock = "", filepath.Join(labkit.WorkDir(), "former.lock.json")
+	c.set(t, s)
+	if r := labkit.Run(t, "", binary, "-i", c.path(), "artifacts", "lock"); r.Code != 0 {
+		t.Fatal(r)
+	}
+	if r := labkit.Run(t, "", binary, "-i", c.path(), "apply", "--auto-approve"); r.Code != 0 {
+		t.Fatal(r)
+	}
+}
+
 // podRestarts returns the containers of all pods, each with the number of its restarts.
 func (c *cluster) podRestarts(t *testing.T) string {
 	return c.kubectl(t, "get", "pods", "-A", "-o", `jsonpath={range .items[*].status.containerStatuses[*]}{.name} {.containerID} {.restartCount}{"\n"}{end}`)
@@ -36,9 +55,7 @@ func (c *cluster) podRestarts(t *testing.T) string {
 func TestTakeOverUnderLoad(t *testing.T) {
 	binary := formerDrover(t, "98f26887")
 	c := begin(t, accidentLab, shape{Masters: 3, Nodes: 2, Routers: 1})
-	if r := labkit.Run(t, "", binary, "-i", c.path(), "apply", "--auto-approve"); r.Code != 0 {
-		t.Fatal(r)
-	}
+	c.madeBy(t, binary)
 	c.login(t)
 	c.deploy(t, 2, 1)
 	end := c.clients(t)
@@ -78,9 +95,7 @@ func TestTakeOverUnderLoad(t *testing.T) {
 func TestClusterOfAFormerDrover(t *testing.T) {
 	binary := formerDrover(t, "98f26887")
 	c := begin(t, oddLab, shape{Masters: 1, Nodes: 1, Routers: 1})
-	if r := labkit.Run(t, "", binary, "-i", c.path(), "apply", "--auto-approve"); r.Code != 0 {
-		t.Fatal(r)
-	}
+	c.madeBy(t, binary)
 	containers := func() (all []string) {
 		for _, h := range c.hosts() {
 			all = append(all, c.ssh(t, h, "/opt/drover/containerd/current/bin/ctr -n k8s.io tasks list | sort"))

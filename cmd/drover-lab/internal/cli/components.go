@@ -32,8 +32,9 @@ func (a *app) componentsBuild() *cobra.Command {
 		Long: `build compiles Kubernetes, etcd, containerd, runc, the CNI plugins, CoreDNS and
 Calico from pinned tool modules, and assembles the images, into the cache. What
 the cache has already is not built again. The sets next-kubernetes and next-etcd
-(the next patch releases) and minor-kubernetes, minor-etcd and minor-containerd (the
-neighbouring minor versions) are built only when they are named.`,
+(the next patch releases) and minor-kubernetes, minor-etcd, minor-containerd and minor-runc
+(other minor versions) are built only when they are named, or by up for an inventory
+with their versions.`,
 		RunE: func(c *cobra.Command, given []string) error {
 			labs := a.labs()
 			o := components.Options{Only: given, Progress: labs.ShowProgress}

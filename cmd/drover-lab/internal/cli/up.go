@@ -81,6 +81,14 @@ func (a *app) upOptions(path string, without []string) (lab.UpOptions, error) {
 	if o.Name == "" {
 		o.Name = cluster.Name
 	}
+	sets, missing, err := components.For(cluster.Versions().ByName())
+	if err != nil {
+		return o, err
+	}
+	o.Sets = sets
+	for _, line := range missing { // no error, because the inventory may name another mirror
+		fmt.Fprintln(a.streams.Err, "warning:", line)
+	}
 	for _, w := range without {
 		name, packages, ok := strings.Cut(w, "=")
 		i := slices.IndexFunc(o.Hosts, func(h topology.Host) bool { return h.Name == name })

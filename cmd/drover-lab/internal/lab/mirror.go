@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"time"
 
@@ -42,12 +43,19 @@ func offerFile(dir state.Dir) string { return dir.Path("mirror", "offer.json") }
 func (l Labs) components(ctx context.Context, o UpOptions) (components.Set, error) {
 	cache := components.Cache{Dir: l.Cache}
 	if !o.SkipComponents {
-		return components.Build(ctx, cache, components.Options{Progress: l.ShowProgress, Download: o.Releases})
+		return components.Build(ctx, cache, components.Options{Progress: l.ShowProgress, Download: o.Releases, Also: o.Sets})
 	}
 	// Prefer a complete cache: first of compiled components (nil), then of downloaded ones ({}).
 	for _, from := range []*components.Download{nil, {}} {
 		if full, _ := components.Complete(ctx, cache, from); full {
-			return components.Build(ctx, cache, components.Options{Download: from})
+			cached := slices.DeleteFunc(slices.Clone(o.Sets), func(set string) bool {
+				has, _ := components.Complete(ctx, cache, from, set)
+				if !has {
+					l.say("component %s: not in the cache, so it is not served", set)
+				}
+				return !has
+			})
+			return components.Build(ctx, cache, components.Options{Download: from, Also: cached})
 		}
 	}
 	// Otherwise serve the components that happen to be cached.
@@ -68,13 +76,19 @@ const compiling = 30 * time.Minute
 
 // releases chooses the source of components, in this order: the cache, the mirror that the user asked for (wanted),
 // upstream, or the compiler. A nil from means compiled components. full reports whether all components of that
-// source are cached.
-func (l Labs) releases(ctx context.Context, wanted *components.Download) (from *components.Download, full bool, err error) {
+// source are cached. The optional sets in also never change the source: a cluster has locked its files.
+func (l Labs) releases(ctx context.Context, wanted *components.Download, also []string) (from *components.Download, full bool, err error) {
 	cache := components.Cache{Dir: l.Cache}
 	for _, from := range []*components.Download{nil, {}} { // compiled, then downloaded
 		// Ignore an error about compiled components: without a Go toolchain, downloaded ones may still be
 		// cached.
 		if full, err := components.Complete(ctx, cache, from); full || err != nil && from != nil {
+			if full && len(also) > 0 {
+				full, err = components.Complete(ctx, cache, from, also...)
+			}
+			if from != nil && wanted != nil {
+				from = wanted
+			}
 			return from, full, err
 		}
 	}
@@ -120,7 +134,7 @@ func (l Labs) imagesCached(lab topology.Lab) (bool, error) {
 // startMirror starts the mirror, unless it already serves the same content. m holds that content. The mirror is
 // this binary, run in a network namespace and a cgroup of its own.
 func startMirror(ctx context.Context, h handle, m made) error {
-	content, err := json.Marshal(offer{Set: m.set, Apt: h.dir.Path("mirror", "apt")})
+	content, err := json.Marshal(offer{Set: withFormer(h.dir, m.set), Apt: h.dir.Path("mirror", "apt")})
 	if err != nil {
 		return fmt.Errorf("mirror: %w", err)
 	}
@@ -149,6 +163,19 @@ func startMirror(ctx context.Context, h handle, m made) error {
 		return fmt.Errorf("mirror: %w", err)
 	}
 	return awaitMirror(ctx, h)
+}
+
+// withFormer adds the release files that the mirror has served so far. A cluster still needs a version that its inventory
+// no longer names: until the upgrade, and for the way back.
+func withFormer(dir state.Dir, set components.Set) components.Set {
+	former, _ := readOffer(dir) // a new lab has none
+	for _, old := range former.Set.Artifacts {
+		served := slices.ContainsFunc(set.Artifacts, func(a components.Artifact) bool { return a.Path == old.Path })
+		if _, err := os.Stat(old.File); err == nil && !served {
+			set.Artifacts = append(set.Artifacts, old)
+		}
+	}
+	return set
 }
 
 func awaitMirror(ctx context.Context, h handle) error {

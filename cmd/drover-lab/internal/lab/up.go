@@ -42,6 +42,8 @@ type UpOptions struct {
 	// Releases is where missing components are downloaded from. nil means upstream or, if that is
 	// unreachable, compiling them.
 	Releases *components.Download
+	// Sets are the optional sets of components that the inventory's versions need.
+	Sets []string
 }
 
 // Up creates the lab, or its missing parts, and leaves running parts alone. It returns when every machine is
@@ -117,7 +119,7 @@ func (l Labs) prepareThisMachine(ctx context.Context, lab topology.Lab, o *UpOpt
 	full := o.SkipComponents // no component has to be downloaded or compiled
 	if !o.SkipComponents {
 		var err error
-		if o.Releases, full, err = l.releases(ctx, o.Releases); err != nil {
+		if o.Releases, full, err = l.releases(ctx, o.Releases, o.Sets); err != nil {
 			return err
 		}
 		if o.Releases == nil && !full { // components will be compiled

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -114,7 +115,7 @@ func (b builder) choose(all []planned) ([]planned, error) {
 	// Go backwards, so that a set marks its dependencies as required before they are visited.
 	for i := len(all) - 1; i >= 0; i-- {
 		p := &all[i]
-		p.wanted = len(b.options.Only) == 0 && !p.recipe.optional || wanted[p.recipe.name]
+		p.wanted = len(b.options.Only) == 0 && !p.recipe.optional || wanted[p.recipe.name] || slices.Contains(b.options.Also, p.recipe.name)
 		delete(wanted, p.recipe.name) // the names that remain are unknown
 		required[p.recipe.name] = required[p.recipe.name] || p.wanted
 		if required[p.recipe.name] && p.record == nil && b.options.Download == nil {

@@ -39,6 +39,8 @@ type Image struct {
 type Options struct {
 	// Only names the sets wanted; empty means all that a lab needs. Their dependencies are built too.
 	Only []string
+	// Also names optional sets that are wanted besides.
+	Also []string
 	// Progress receives events, from one goroutine. It may be nil.
 	Progress func(Event)
 	// Download, if set, selects downloading upstream's release files instead of compiling.

@@ -16,14 +16,14 @@ import (
 // This file has the checks by which `drover-lab up` chooses the source of its components (Kubernetes, etcd and the
 // other software of a cluster): the cache, a download, or the compiler.
 
-// Complete reports whether all default components are cached, so that Build would have nothing to do. It checks
+// Complete reports whether all default sets and those in also are cached, so that Build has nothing to do. It checks
 // for downloaded components if d is set, and for compiled ones if d is nil.
-func Complete(ctx context.Context, cache Cache, d *Download) (bool, error) {
+func Complete(ctx context.Context, cache Cache, d *Download, also ...string) (bool, error) {
 	all, err := recipes(lab.Components)
 	if err != nil {
 		return false, err
 	}
-	b := builder{cache: cache, recipes: all, options: Options{Download: d}}
+	b := builder{cache: cache, recipes: all, options: Options{Download: d, Also: also}}
 	if d == nil {
 		if b.goTool, err = gotool.Find(ctx); err != nil {
 			return false, err
