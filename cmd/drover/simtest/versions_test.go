@@ -60,15 +60,60 @@ func TestVersionsStay(t *testing.T) {
 		t.Errorf("after adding a node, check says:\n%s", out)
 	}
 	// What is written counts, for an upgrade.
-	f.Settings = "runc { version = \"1.3.6\" }\n"
+	f.Settings = "runc { version = \"1.5.4\" }\n"
 	f.Add(0)
-	if out := told(t, f, 0, "check"); out != "an upgrade waits: runc 1.3.5 -> 1.3.6. `drover upgrade` makes it\n" {
+	if out := told(t, f, 0, "check"); out != "an upgrade waits: runc 1.3.5 -> 1.5.4. `drover upgrade` makes it\n" {
 		t.Errorf("check says:\n%s", out)
 	}
 	told(t, f, 0, "upgrade", "--auto-approve")
-	if has := links(f.Host("kube-node-2")); has["runc/current"] != "1.3.6" || has["containerd/current"] != had["containerd"] {
+	if has := links(f.Host("kube-node-2")); has["runc/current"] != "1.5.4" || has["containerd/current"] != had["containerd"] {
 		t.Errorf("after the upgrade the node has %v", has)
 	}
+}
+
+// A cluster with the defaults and the lock file of a former drover keeps all that it has, until the inventory names
+// other versions.
+func TestFormerDefaultsStay(t *testing.T) {
+	t.Parallel()
+	f := fleettest.New(t, drover, fleettest.Config{Masters: 1, Nodes: 1})
+	lock := filepath.Join(f.Dir, "artifacts.lock.json")
+	writeLock(t, lock, nil, nil)
+	declare(t, f, "1.37.2", "containerd { version = \"2.2.9\" }\nrunc { version = \"1.3.6\" }\n")
+	files, onQuay := digests(t, lock)
+	onHub := map[string]string{}
+	for image, digest := range onQuay {
+		onHub[strings.Replace(image, "quay.io/calico/", "docker.io/calico/", 1)] = digest
+	}
+	if maps.Equal(onHub, onQuay) {
+		t.Fatalf("a new lock file has nothing from quay.io: %v", onQuay)
+	}
+	writeLock(t, lock, files, onHub)
+	told(t, f, 0, "apply", "--auto-approve")
+
+	f.Settings = ""
+	f.Add(1)
+	told(t, f, 0, "node", "add", "kube-node-2", "--auto-approve")
+	has := func(containerd, runc string) {
+		t.Helper()
+		if l := links(f.Host("kube-node-2")); l["containerd/current"] != containerd || l["runc/current"] != runc {
+			t.Errorf("the node has %v", l)
+		}
+	}
+	has("2.2.9", "1.3.6")
+	for _, images := range []map[string]string{onQuay, onHub} { // also with a lock file that was made anew
+		writeLock(t, lock, files, images)
+		told(t, f, 0, "check")
+	}
+	declare(t, f, "1.37.2", "containerd { version = \"2.3.8\" }\nrunc { version = \"1.5.4\" }\n")
+	if more, images := digests(t, lock); len(more) != len(files)+2 || !maps.Equal(images, onHub) {
+		t.Errorf("locked again: %v, %v", more, images)
+	}
+	status := f.Command(drover, "status")
+	status.Env = append(status.Env, "DROVER_TODAY=2026-12-29")
+	says(t, must(t, measured(t, status, ""), 0).Out, "containerd 2.2 ended", "runc 1.3 ended", "calico 3.30 ended")
+
+	told(t, f, 0, "upgrade", "--auto-approve")
+	has("2.3.8", "1.5.4")
 }
 
 // A flag that a new cluster's API server does not know is refused before anything is made. One

@@ -27,6 +27,7 @@ func TestScripts(t *testing.T) {
 			e.Setenv("XDG_STATE_HOME", filepath.Join(e.WorkDir, "state"))
 			e.Setenv("XDG_CACHE_HOME", filepath.Join(e.WorkDir, "cache"))
 			e.Setenv("TZ", "UTC")
+			e.Setenv("DROVER_TODAY", "2026-01-01") // before any notice
 			e.Values[runs{}] = &scriptFleet{tb: e.T().(testing.TB)}
 			e.Values[puppetdbs{}] = &scriptPuppetDB{tb: e.T().(testing.TB)}
 			return nil

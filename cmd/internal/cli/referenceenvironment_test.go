@@ -23,6 +23,7 @@ var environment = []struct {
 	{name: "DROVER_INVENTORY", help: "The inventory, if there is no `--inventory`. Separate several files and directories with `:`."},
 	{name: "DROVER_VAR_", help: "The value of the inventory's variable NAME. `--var` and `--var-file` override it."},
 	{name: "DROVER_CONTROLLER", help: "The path of the same version of drover for linux/amd64, which the masters get as their controller. Without it, drover sends itself if it is built for that platform."},
+	{name: "DROVER_TODAY", help: "The day, as in `2027-06-30`, for which `validate` and `status` tell the end of a version's support. Without such a day, today."},
 	{name: "SSH_AUTH_SOCK", help: "The socket of ssh-agent. `IdentityAgent` in ssh_config overrides it."},
 	{name: "HOME", help: "Where `.ssh` is: keys, `config` and `known_hosts`. Without it, the user's home directory."},
 	{name: "XDG_STATE_HOME", help: "The directory in which drover keeps the logs of runs, in `drover/runs`. Without it, `~/.local/state`. `--log-dir` overrides it."},

@@ -29,6 +29,7 @@ unreachable.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return inspect(c, a, true, func(o *status.Observation) (bool, error) {
 				s := o.Status(c.Context())
+				s.Notices = o.Notices(today())
 				return len(s.Problems) == 0, a.view.Status(s, format)
 			})
 		},

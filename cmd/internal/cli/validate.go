@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"os"
 	"slices"
 	"time"
 
@@ -57,6 +58,7 @@ mesh and the limits of the BIG-IPs. It touches no host.`,
 				v.Capacity, notes = readiness.ValidateCapacity(v.Cluster, time.Now())
 				v.Problems = append(v.Problems, notes...)
 				v.Problems.Sort()
+				v.Notices = v.Cluster.Notices(today())
 			}
 			if err := a.view.Validation(v, format); err != nil {
 				return err
@@ -67,6 +69,14 @@ mesh and the limits of the BIG-IPs. It touches no host.`,
 	outputFlag(c, &format)
 	c.Flags().Var(&on, "fail-on", "exit with code 4 on warnings: error or warn")
 	return c
+}
+
+// today returns the day for notices of the end of support.
+func today() time.Time {
+	if day, err := time.Parse(time.DateOnly, os.Getenv("DROVER_TODAY")); err == nil {
+		return day
+	}
+	return time.Now()
 }
 
 // verdict returns the exit code of validate. The problems have already been shown.

@@ -39,6 +39,9 @@ func (v View) Status(s status.Status, f Format) error {
 		components(&b, s.Hosts)
 		summaries(&b, s)
 	}
+	if len(s.Notices) > 0 {
+		fmt.Fprintf(&b, "\nnotice: %s\n", strings.Join(s.Notices, "\nnotice: "))
+	}
 	return v.Line(strings.TrimRight(b.String(), "\n"))
 }
 

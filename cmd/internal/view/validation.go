@@ -14,6 +14,7 @@ type Validation struct {
 	Cluster  *inventory.Cluster // nil if the inventory could not be loaded
 	Problems diag.Problems
 	Capacity []readiness.CapacityCheck
+	Notices  []string // they change no exit code
 }
 
 type validationJSON struct {
@@ -23,6 +24,7 @@ type validationJSON struct {
 	Problems      []problem                `json:"problems"`
 	Capacity      []capacityJSON           `json:"capacity"`
 	Worst         readiness.CapacityStatus `json:"capacity_worst,omitempty"`
+	Notices       []string                 `json:"notices,omitempty"`
 }
 
 // capacityJSON is a capacity check with its position in the inventory, in the format used for problems.
@@ -51,7 +53,10 @@ func (v View) Validation(found Validation, f Format) error {
 	if found.Cluster == nil || found.Problems.HasErrors() {
 		return nil
 	}
-	if len(problems) > 0 { // a line between messages and the verdict, on a terminal that shows both
+	for _, notice := range found.Notices {
+		fmt.Fprintln(v.Err, "notice:", notice)
+	}
+	if len(problems)+len(found.Notices) > 0 { // a line between messages and the verdict, on a terminal that shows both
 		fmt.Fprintln(v.Err)
 	}
 	return v.Line(verdict(found))
@@ -67,7 +72,7 @@ func verdict(found Validation) string {
 func validationDocument(found Validation) validationJSON {
 	doc := validationJSON{
 		SchemaVersion: 1, Valid: !found.Problems.HasErrors(),
-		Problems: problemsJSON(found.Problems), Capacity: []capacityJSON{},
+		Problems: problemsJSON(found.Problems), Capacity: []capacityJSON{}, Notices: found.Notices,
 	}
 	if found.Cluster == nil {
 		return doc

@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/assess"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/resource/diagnostics"
+	"github.com/droverctl/drover/provision/internal/core/versions"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
@@ -69,4 +72,9 @@ func (o *Observation) unservedProblems(ctx context.Context) (ps problems) {
 			"Service %s: no pod is ready, so the BIG-IPs have nowhere to send its requests", listing.Short(names, maxCauses))
 	}
 	return ps
+}
+
+// Notices returns Status.Notices for a day.
+func (o *Observation) Notices(today time.Time) []string {
+	return inventory.SupportNotices(today, func(component string) []string { return versions.Running(o.Cluster, o.State.Probes, component) })
 }

@@ -208,6 +208,7 @@ func (f *Fleet) Host(name string) *Host {
 func (f *Fleet) Command(binary string, args ...string) *exec.Cmd {
 	c := exec.Command(binary, args...)
 	c.Env = []string{"HOME=" + f.Home, "PATH=" + os.Getenv("PATH"), "DROVER_INVENTORY=" + filepath.Join(f.Dir, "inventory.hcl"), "DROVER_CONTROLLER=" + f.Controller()}
+	c.Env = append(c.Env, "DROVER_TODAY=2026-01-01") // before any notice of the end of support
 	return c
 }
 

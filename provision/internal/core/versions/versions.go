@@ -75,6 +75,17 @@ func Programs(name string) []string {
 	return all[slices.IndexFunc(all, func(part component) bool { return part.name == name })].programs
 }
 
+// Running returns the versions of a component that the members of the cluster have.
+func Running(c *inventory.Cluster, seen map[string]probe.Snapshot, name string) []string {
+	members := membersOf(c, seen)
+	for _, part := range components(c) {
+		if part.name == name && len(members) > 0 {
+			return part.stateOn(members, nil).running
+		}
+	}
+	return nil
+}
+
 // Text returns the content of the versions file. A master's membership file, which records the cluster that it
 // belongs to, contains the same lines, so that an interrupted bootstrap continues with the same versions.
 func Text(c *inventory.Cluster) string {
