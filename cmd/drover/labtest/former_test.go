@@ -45,29 +45,47 @@ func (c *cluster) madeBy(t *testing.T, binary string) {
 	}
 }
 
-// podRestarts returns the containers of all pods, each with the number of its restarts.
+// podRestarts returns the containers of all pods, each with the number of its restarts. calico-node is left out: it
+// is restarted to pin its data plane.
 func (c *cluster) podRestarts(t *testing.T) string {
-	return c.kubectl(t, "get", "pods", "-A", "-o", `jsonpath={range .items[*].status.containerStatuses[*]}{.name} {.containerID} {.restartCount}{"\n"}{end}`)
+	return c.kubectl(t, "get", "pods", "-A", "-l", "k8s-app!=calico-node", "-o", `jsonpath={range .items[*].status.containerStatuses[*]}{.name} {.containerID} {.restartCount}{"\n"}{end}`)
+}
+
+// installed returns the images of the cluster's own workloads, and the versions of the programs on each host.
+func (c *cluster) installed(t *testing.T) string {
+	all := c.kubectl(t, "get", "daemonsets,deployments", "-n", "kube-system", "-o", "jsonpath={..image}")
+	for _, h := range c.hosts() {
+		all += "\n" + c.ssh(t, h, "readlink -f /opt/drover/*/current | grep -v drover-controller")
+	}
+	return all
 }
 
 // The units of 98f26887 do not wait for their host's address. All are restarted, and no client or pod notices. The steps
 // after that show what the cluster has gained.
 func TestTakeOverUnderLoad(t *testing.T) {
 	binary := formerDrover(t, "98f26887")
-	c := begin(t, accidentLab, shape{Masters: 3, Nodes: 2, Routers: 1})
+	const legacy = "kube-node-2" // without iptables, Felix takes the legacy backend
+	c := begin(t, accidentLab, shape{Masters: 3, Nodes: 2, Routers: 1, Install: true}, "--without", legacy+"=iptables,ipset")
 	c.madeBy(t, binary)
+	const operators = "-A FORWARD -s 192.0.2.7/32 -j DROP"
+	c.ssh(t, legacy, `rules() { chroot /proc/$(pgrep -xf 'calico-node -felix')/root iptables-legacy -w "$@"; }; rules -S | grep cali-FORWARD && rules `+operators)
 	c.login(t)
 	c.deploy(t, 2, 1)
 	end := c.clients(t)
-	before := c.podRestarts(t)
+	before := c.podRestarts(t) + c.installed(t)
 	c.tells(t, "check", 2)
-	t.Log(lastLine(c.apply(t).Stdout))
+	t.Log(c.apply(t).Stdout)
 	c.tells(t, "check", 0)
 	c.recovers(t)
 	end(t)
-	if d := cmp.Diff(before, c.podRestarts(t)); d != "" {
-		t.Errorf("pods were restarted:\n%s", d)
+	if d := cmp.Diff(before, c.podRestarts(t)+c.installed(t)); d != "" {
+		t.Errorf("pods were restarted, or versions changed:\n%s", d)
 	}
+	if left := c.ssh(t, legacy, "iptables-legacy-save | grep -e ^-A -e cali"); left != operators {
+		t.Errorf("legacy iptables has:\n%s", left)
+	}
+	c.serve(t) // pods that the former rules do not know
+	soon(c.clientsReachPods)(t)
 
 	t.Run("planned restarts lose no request", func(t *testing.T) {
 		defer c.writes(t)(t)
@@ -91,19 +109,14 @@ func TestTakeOverUnderLoad(t *testing.T) {
 }
 
 // A cluster that a former drover has made is as it should be, but for what this one changes on purpose. That restarts
-// the units, and no pod.
+// the units and calico-node, and no other pod.
 func TestClusterOfAFormerDrover(t *testing.T) {
 	binary := formerDrover(t, "98f26887")
 	c := begin(t, oddLab, shape{Masters: 1, Nodes: 1, Routers: 1})
 	c.madeBy(t, binary)
-	containers := func() (all []string) {
-		for _, h := range c.hosts() {
-			all = append(all, c.ssh(t, h, "/opt/drover/containerd/current/bin/ctr -n k8s.io tasks list | sort"))
-		}
-		return all
-	}
-	before := containers()
-	want := map[string]string{}
+	c.login(t)
+	before := c.podRestarts(t)
+	want := map[string]string{"cluster/object:DaemonSet kube-system/calico-node": "update", "cluster/ready:workloads": "update"}
 	for _, h := range c.hosts() {
 		units := []string{"containerd", "kubelet", "kube-proxy", "drover-haproxy"}
 		if h == "kube-master-1" {
@@ -112,6 +125,7 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 		for _, u := range units { // each waits for the host's address
 			want[h+"/unit:"+u+".service"], want[h+"/file:/etc/systemd/system/"+u+".service"] = "update", "update"
 		}
+		want[h+"/file:/var/lib/kubelet/config.yaml"], want[h+"/file:/etc/systemd/logind.conf.d/zz-drover.conf"] = "update", "create"
 		want[h+"/file:/etc/drover/haproxy.cfg"], want[h+"/fact:drover"] = "update", "update"
 	}
 	c.tells(t, "check", 2)
@@ -122,9 +136,8 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 	}
 	c.apply(t)
 	c.inSync(t)
-	if d := cmp.Diff(before, containers()); d != "" {
+	if d := cmp.Diff(before, c.podRestarts(t)); d != "" {
 		t.Errorf("a pod was started again:\n%s", d)
 	}
-	c.login(t)
 	c.newService(t, "after")
 }

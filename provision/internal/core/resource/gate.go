@@ -33,6 +33,8 @@ type Gate struct {
 	Reported bool
 	// Pullers are the hosts whose images the condition needs. The wait goes on while they pull.
 	Pullers []string
+	// Done counts the work that is done. The wait also goes on while that grows. It may be nil.
+	Done func(ctx context.Context, c *cluster.Client) int64
 	// Explain returns details when the condition is not met. It may be nil.
 	Explain func(ctx context.Context, w Env) string
 }
@@ -74,6 +76,13 @@ func (g Gate) Apply(ctx context.Context, w Env, c plan.Change) error {
 	condition := wait.Condition{
 		What: g.What, Limit: g.Limit, Every: 300 * time.Millisecond, Advanced: w.Pulling(g.Pullers...),
 		Check: func(ctx context.Context) error { return check(ctx, w.Cluster) },
+	}
+	if pulling, most := condition.Advanced, int64(0); g.Done != nil {
+		condition.Advanced = func(ctx context.Context) bool {
+			before := most
+			most = max(most, g.Done(ctx, w.Cluster))
+			return pulling != nil && pulling(ctx) || most > before && before > 0
+		}
 	}
 	if g.Reported {
 		condition.Obstacle = w.NoWrites
