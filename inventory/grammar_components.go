@@ -47,7 +47,7 @@ var containerdSpec = componentSpec("containerd", "The container runtime. Contain
 	attrSpec{name: "systemd_cgroup", example: `true`, restarts: "containerd, kubelet",
 		help: "Whether systemd manages the control groups of containers. `false` is for hosts that are containers themselves."},
 	attrSpec{name: "restrict_oom_score_adj", example: `true`,
-		restarts: "containerd, drover-haproxy, etcd, kube-apiserver, kube-controller-manager, kube-proxy, kube-scheduler, kubelet",
+		restarts: "containerd, etcd, kube-apiserver, kube-controller-manager, kube-proxy, kube-scheduler, kubelet",
 		help:     "Leaves the kernel's `oom_score_adj` of all components alone. For hosts where not even root may lower it."},
 	attrSpec{name: "proxy", example: `"http://proxy.example.net:3128"`, unset: "none", restarts: "containerd",
 		help: "The proxy through which images are pulled."},

@@ -19,13 +19,16 @@ import (
 )
 
 // optionalPrograms are called only where a script has found them, or their failure is provided for.
-const optionalPrograms = "firewall-cmd iptables-legacy-restore iptables-legacy-save"
+const optionalPrograms = "firewall-cmd iptables-legacy-restore iptables-legacy-save openssl ping script setpriv sudo"
+
+// onBigIPs are called only there.
+const onBigIPs = "bash imish"
 
 const builtins = ": . [ break cd command continue echo eval exec exit export false kill printf pwd read return set shift test trap true ulimit umask unset wait"
 
 // testPrograms holds the programs that scripts, commands and units call on a host against those that the preflight asks for.
 func (tr *tree) testPrograms(t *testing.T) {
-	calls, known := map[string]string{}, strings.Fields(builtins+" "+optionalPrograms)
+	calls, known := map[string]string{}, strings.Fields(builtins+" "+optionalPrograms+" "+onBigIPs)
 	for _, p := range tr.packages {
 		if !within(p.name(), "provision") && p.name() != "manifests" || strings.HasSuffix(p.types.Name(), "test") {
 			continue
@@ -54,16 +57,23 @@ func (tr *tree) testPrograms(t *testing.T) {
 	}
 	known = append(known, readiness.Programs(&inventory.Cluster{})...)
 	for _, program := range slices.Sorted(maps.Keys(calls)) {
-		if !slices.Contains(known, program) && !strings.HasPrefix(program, "/opt/drover/") {
+		if !slices.Contains(known, filepath.Base(program)) && !strings.HasPrefix(program, "/opt/drover/") {
 			t.Errorf("%s calls %s, which the preflight does not ask for: add it to package ospackage", calls[program], program)
 		}
 	}
 }
 
-// argv0 returns the program of a field such as Argv: []string{"ip", …}, or "".
+// argv0 returns the program of a field or variable such as Argv: []string{"ip", …}, or "".
 func (p pkg) argv0(n ast.Node) (program string) {
-	if field, ok := n.(*ast.KeyValueExpr); ok && types.ExprString(field.Key) == "Argv" {
-		ast.Inspect(field.Value, func(n ast.Node) bool {
+	var name, value ast.Expr
+	switch n := n.(type) {
+	case *ast.KeyValueExpr:
+		name, value = n.Key, n.Value
+	case *ast.AssignStmt:
+		name, value = n.Lhs[0], n.Rhs[0]
+	}
+	if name != nil && strings.EqualFold(types.ExprString(name), "argv") {
+		ast.Inspect(value, func(n ast.Node) bool {
 			if list, ok := n.(*ast.CompositeLit); ok && program == "" && len(list.Elts) > 0 && p.info.Types[list.Elts[0]].Value != nil {
 				program = constant.StringVal(p.info.Types[list.Elts[0]].Value)
 			}
@@ -83,7 +93,7 @@ func shellCalls(t *testing.T, name string, calls map[string]string) (functions [
 	if err != nil {
 		t.Fatal(err)
 	}
-	runsNext := strings.Fields("-exec ask env exec look nice nohup setsid timeout xargs")
+	runsNext := strings.Fields("-exec ask env exec look nice nohup setsid systemd-run timeout xargs")
 	isName := regexp.MustCompile(`^[a-z/][\w./-]*$`)
 	syntax.Walk(file, func(n syntax.Node) bool {
 		switch n := n.(type) {
@@ -98,7 +108,7 @@ func shellCalls(t *testing.T, name string, calls map[string]string) (functions [
 					calls[word], due = name, slices.Contains(runsNext, word)
 				case word == "-exec":
 					due = true
-				case i == 0, word == "" && n.Args[i-1].Lit() != "timeout": // the program is in a variable
+				case i == 0, word == "" && n.Args[i-1].Lit() != "timeout" && text[arg.Pos().Offset()] != '-': // the program is in a variable
 					due = false
 				}
 			}

@@ -21,10 +21,13 @@ evictionHard:
   nodefs.available: 10%
   nodefs.inodesFree: 5%
 failCgroupV1: true
+failSwapOn: false
 healthzBindAddress: 127.0.0.1
 kind: KubeletConfiguration
 maxParallelImagePulls: 5
 maxPods: 110
+memorySwap:
+  swapBehavior: NoSwap
 podPidsLimit: 4096
 protectKernelDefaults: true
 readOnlyPort: 0
@@ -33,6 +36,8 @@ rotateCertificates: true
 seccompDefault: true
 serializeImagePulls: false
 serverTLSBootstrap: true
+shutdownGracePeriod: 40s
+shutdownGracePeriodCriticalPods: 10s
 streamingConnectionIdleTimeout: 4h0m0s
 tlsCipherSuites:
 - TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256

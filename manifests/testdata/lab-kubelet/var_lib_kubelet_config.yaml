@@ -20,6 +20,7 @@ evictionHard:
   memory.available: 10Mi
   nodefs.inodesFree: 5%
 failCgroupV1: false
+failSwapOn: false
 healthzBindAddress: 127.0.0.1
 imageMinimumGCAge: 5m
 kind: KubeletConfiguration
@@ -27,6 +28,8 @@ kubeReserved:
   cpu: 100m
 maxParallelImagePulls: 5
 maxPods: 50
+memorySwap:
+  swapBehavior: NoSwap
 protectKernelDefaults: true
 readOnlyPort: 0
 registerNode: false
@@ -35,6 +38,8 @@ rotateCertificates: true
 seccompDefault: true
 serializeImagePulls: false
 serverTLSBootstrap: true
+shutdownGracePeriod: 40s
+shutdownGracePeriodCriticalPods: 10s
 streamingConnectionIdleTimeout: 4h0m0s
 systemReserved:
   memory: 256Mi

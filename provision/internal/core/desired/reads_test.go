@@ -10,9 +10,11 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
+	"github.com/droverctl/drover/provision/internal/machine/hostservices"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/pki"
 	"github.com/droverctl/drover/provision/internal/pki/trust"
@@ -33,6 +35,9 @@ func TestReads(t *testing.T) {
 		for name, set := range settings {
 			t.Run(path+" "+name, func(t *testing.T) {
 				in := bare(t, path)
+				in.HostServices = func(string) hostservices.Found {
+					return hostservices.Found{Network: manifests.NetworkServices{NetworkManager: true, Networkd: true}}
+				}
 				set(&in)
 				rs, err := Build(in)
 				if err != nil {

@@ -80,6 +80,7 @@ var written = []struct{ path, by, help string }{
 	{"/run/containerd", "containerd", "sockets"},
 	{"/run/nri", "containerd", "a socket"},
 	{"/run/netns", "containerd", "networks of pods, named `cni-…`"},
+	{"/etc/systemd/logind.conf.d/99-kubelet.conf", "kubelet", "how long it may delay a shutdown"},
 	{"/var/log/pods", "kubelet", "logs of pods"},
 	{"/var/log/containers", "kubelet", "links to these logs"},
 	{path.Dir(manifests.AuditLogPath), "kube-apiserver", "the audit log; a reset keeps it"},

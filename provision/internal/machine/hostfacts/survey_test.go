@@ -56,7 +56,7 @@ func TestThisMachine(t *testing.T) {
 	if len(f.Disks) != 6 || f.Disks[0].Path != "/" || f.Disks[0].Mount != "/" || f.Disks[0].Size < 1<<20 || f.Disks[0].Free > f.Disks[0].Size {
 		t.Errorf("disks: %+v", f.Disks)
 	}
-	if f.Cgroup != 1 && f.Cgroup != 2 || len(f.Features) != 4 {
+	if f.Cgroup != 1 && f.Cgroup != 2 || len(f.Features) != len(Modules())+1 {
 		t.Errorf("kernel: %d, %v", f.Cgroup, f.Features)
 	}
 	mine := netip.MustParseAddrPort(l.Addr().String())

@@ -66,9 +66,9 @@ func Of(c *inventory.Cluster) []Package {
 // Base returns the programs of the base system that drover's scripts and the kubelet call. Their packages are on
 // every installation, so a host that lacks one was stripped or is damaged, and drover does not mend it.
 func Base() []string {
-	return strings.Fields(`base64 cat chmod chown cp cut date dd df env head id install ln ls mkdir mktemp mv nproc paste readlink rm rmdir
+	return strings.Fields(`base64 cat chmod chown cp cut date dd df du env head id install ln ls mkdir mktemp mv nproc od paste readlink rm rmdir
 		sha256sum sleep sort stat sync tail timeout touch tr uname wc
-		find grep sed sh findmnt flock mount umount getconf getent journalctl systemd-run`)
+		find grep sed sh findmnt flock mount umount nsenter getconf getent journalctl systemd-run systemd-socket-activate`)
 }
 
 // Installed reports whether a host with these commands has the package.
