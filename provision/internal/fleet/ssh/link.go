@@ -17,7 +17,7 @@ type link struct {
 	hostKey ssh.PublicKey // the verified host key
 	done    chan struct{} // closed when the connection has ended
 	used    atomic.Int64  // sessions opened or being opened
-	mute    atomic.Bool   // a keepalive has had no answer for a whole interval
+	mute    atomic.Bool   // keepalives have had no answer for a third of their limit
 
 	mu    sync.Mutex
 	cause error // why the connection ended
@@ -93,7 +93,7 @@ func (l *link) keepAlive(every time.Duration, count int) {
 		case waiting.Load():
 			silent++
 		}
-		l.mute.Store(silent > 0)
+		l.mute.Store(3*silent >= count)
 		if silent >= count {
 			l.fail(fmt.Errorf("the host was silent for %s (%d keepalives)", every*time.Duration(silent), silent))
 			return
