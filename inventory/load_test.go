@@ -70,7 +70,7 @@ func full() *Cluster {
 		PodCIDR:     netip.MustParsePrefix("10.100.0.0/16"),
 		ServiceCIDR: netip.MustParsePrefix("10.101.0.0/16"),
 
-		CertificateLifetime: MaxCertificateLifetime,
+		CertificateLifetime: MaxCertificateLifetime, TimeoutFactor: 1,
 
 		API: API{Endpoint: "k8s.prod1.example.net:6443", Port: 6443},
 		SSH: ssh,

@@ -54,7 +54,7 @@ func TestOnlyNewBytesAreProgress(t *testing.T) {
 func TestAGateWaitsForAPull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, start := hosttest.New(t, "n1"), time.Now()
-		h.Handle("drover-sizes", func(*hosttest.State, hosttest.Call) host.Result {
+		h.Handle("sh", func(*hosttest.State, hosttest.Call) host.Result {
 			return host.Result{Stdout: fmt.Appendf(nil, "%d\t/images\n", min(time.Since(start), 5*time.Minute))}
 		})
 		g := Gate{Limit: time.Minute, Pullers: []string{"away", "n1"}, Check: func(context.Context, *cluster.Client) error { return errors.New("no") }}
