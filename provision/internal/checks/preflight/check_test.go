@@ -248,7 +248,7 @@ func TestAClusterThatRuns(t *testing.T) {
 				f.Disks[i].Free /= 2
 			}
 		})
-		for _, u := range Units() {
+		for _, u := range slices.DeleteFunc(Units(), func(u string) bool { return u == fapolicydUnit }) {
 			w.unit(h.Name, hostfacts.Unit{Name: u, Active: "active", Enabled: "enabled", Fragment: "/etc/systemd/system/" + u, Ours: true})
 		}
 		for _, p := range ports(w.c, subject{h, w.f[h.Name]}) {

@@ -105,12 +105,12 @@ func reachRows() map[string]row {
 		},
 		"the port for that is taken": {
 			change: func(w *world) {
-				w.c.Artifacts = inventory.Artifacts{FanOut: true, FanOutPort: 10270}
-				w.f["m1"].Commands["curl"], w.f["n1"].Commands["curl"] = true, true
+				w.c.Artifacts = inventory.Artifacts{FanOut: true, FanOutPort: 10270, Pull: inventory.PullPush}
+				w.f["n2"].Commands["curl"] = false
 				w.listen("n1", "0.0.0.0:10270", hostfacts.Listener{Program: "exporter", Unit: "exporter.service"})
 			},
 			want: []string{
-				"FAIL package-missing n2: it lacks the package curl (there is no command curl): hosts fetch releases from each other with it",
+				"FAIL package-missing n2: it lacks the package curl (there is no command curl): hosts download releases with it",
 				"FAIL port-taken n1: port 10270, for downloads shared between hosts, is taken: exporter (pid 0, exporter.service) listens on 0.0.0.0:10270",
 			},
 		},

@@ -42,8 +42,8 @@ func TestPackages(t *testing.T) {
 		if i, ok := find(with, resource.PackagesID(host)); !ok || i.At == nil || i.Want["haproxy"] != "installed" {
 			t.Errorf("%s: %+v", host, i)
 		}
-		// Hosts that share downloads need curl.
-		if i, _ := find(with, resource.ArtifactID(host, "kubelet")); len(i.Needs) > 0 {
+		// Releases need curl and tar.
+		if i, _ := find(with, resource.ArtifactID(host, "kubelet")); !slices.Contains(i.Needs, resource.PackagesID(host)) {
 			t.Errorf("a release waits for %v", i.Needs)
 		}
 		if i, _ := find(fanOut, resource.ArtifactID(host, "kubelet")); !slices.Contains(i.Needs, resource.PackagesID(host)) {
