@@ -2,6 +2,8 @@ package manifests
 
 import (
 	"maps"
+	"os"
+	"strings"
 	"testing"
 )
 
@@ -12,5 +14,20 @@ func TestParseSysctls(t *testing.T) {
 	}
 	if !optional["net.ipv4.tcp_rmem"] || optional["vm.swappiness"] {
 		t.Errorf("optional are %v", optional)
+	}
+}
+
+// An operator must be able to read that a host will reboot by itself.
+func TestGuideNamesSettingsThatReboot(t *testing.T) {
+	guide, err := os.ReadFile("../cmd/internal/guide/systems.md")
+	file, other := fixed("sysctl.conf", SysctlPath, Reload)
+	if err != nil || other != nil {
+		t.Fatal(err, other)
+	}
+	values, _ := ParseSysctls(string(file.Content))
+	for key, value := range values {
+		if strings.Contains(key, "panic") && value != "0" && !strings.Contains(string(guide), key+" = "+value) {
+			t.Errorf("the guide does not tell of %s = %s", key, value)
+		}
 	}
 }

@@ -20,7 +20,7 @@ func TestAdviceLasts(t *testing.T) {
 	c := begin(t, stockLab, shape{Masters: 1, Nodes: 1, Routers: 1}, "--without", node+"=haproxy,curl,ipset")
 	c.ssh(t, master, atBoot+`
 for unit in k3s docker etcd kube-proxy; do at_boot $unit 'sleep infinity'; done
-mkdir -p /var/lib/etcd/member /etc/cni/net.d; echo '{}' >/etc/cni/net.d/05-other.conf
+mkdir -p /etc/kubernetes/manifests /var/lib/etcd/member /etc/cni/net.d; echo '{}' >/etc/cni/net.d/05-other.conf
 echo "nft 'add table inet site; add chain inet site through { type filter hook forward priority 0; policy drop; }'" >/etc/rules
 at_boot rules 'sh /etc/rules'
 at_boot squatter 'exec socat TCP-LISTEN:6443,reuseaddr,fork /dev/null'

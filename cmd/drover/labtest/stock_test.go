@@ -129,7 +129,8 @@ func (c *cluster) servedThroughEach(t *testing.T) {
 
 // leftInKernel prints the rules, sets, links, routes, units, control groups and drop-ins of a cluster.
 const leftInKernel = `{ nft list ruleset; iptables-legacy-save; ipset list -n; ip -br link; ip route; systemctl list-units --all --plain --no-legend | cut -d' ' -f1
-find /sys/fs/cgroup -type d; find /etc/systemd /etc/NetworkManager; } 2>/dev/null | grep -iE 'cali|kube|drover|containerd|proto bird' || :`
+find /sys/fs/cgroup -type d; find /etc/systemd /etc/NetworkManager; } 2>/dev/null | grep -iE 'cali|kube|drover|containerd|proto bird' |
+grep -vxE 'var-lib-(containerd|kubelet).mount' || : # these are the lab's disks`
 
 // Hosts as their makers ship them become a cluster by nothing but what drover prints.
 func TestStockHosts(t *testing.T) {
@@ -143,6 +144,7 @@ func TestStockHosts(t *testing.T) {
 	}
 	c.writeInventory(t, first.Stdout+c.blocksOf(t, "artifacts|bigip|kubelet|containerd|kube_proxy"))
 	c.ssh(t, ubuntu, `printf '[Match]\nType=ether\n[Network]\nDHCP=yes\n' >/etc/systemd/network/90-all.network; networkctl reload`) // as cloud images have
+	c.ssh(t, master, "echo StrictForwardPorts=yes >>/etc/firewalld/firewalld.conf")                                                 // only for its advice: version 1 ignores it
 
 	failed := c.followPreflight(t)
 	expectAmong(t, failed, bare, "package-missing")

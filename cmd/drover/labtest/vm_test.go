@@ -1,8 +1,11 @@
 package labtest
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -92,8 +95,16 @@ main=/proc/$(systemctl show -P MainPID drover-haproxy)/oom_score_adj; cat $main;
 	})
 	t.Run("a reboot", func(t *testing.T) {
 		c.ssh(t, vm, "systemd-inhibit --list | grep 'kubelet.*delay'")
+		id := func(pods ...string) string {
+			return strings.TrimPrefix(c.kubectl(t, append([]string{"get", "pods", "-A", "-o", "jsonpath={..containerStatuses[0].containerID}"}, pods...)...), "containerd://")
+		}
+		first, last := id("--field-selector=metadata.name=orderly"), id("-l", "k8s-app=calico-node", "--field-selector=spec.nodeName="+vm)
 		c.reboot(t, vm)
 		ended(t, "orderly", "Completed")
+		stops := c.ssh(t, vm, "journalctl -b -1 -u containerd -o cat | grep StopContainer")
+		if at := strings.LastIndex(stops, first); at < 0 || strings.Index(stops, last) < at {
+			t.Errorf("Calico (%s) was not stopped after the pod (%s) had ended:\n%s", last, first, stops)
+		}
 		if why := c.kubectl(t, "get", "pod", "orderly", "-o", "jsonpath={.status.message}"); !strings.Contains(why, "node shutdown") {
 			t.Errorf("the kubelet has not ended the pod: %q", why)
 		}
@@ -110,12 +121,37 @@ main=/proc/$(systemctl show -P MainPID drover-haproxy)/oom_score_adj; cat $main;
 			t.Errorf("it still has:\n%s", left)
 		}
 	})
-	t.Run("the advice on swap lasts", func(t *testing.T) {
+	t.Run("the advice on swap and on the clock lasts", func(t *testing.T) {
 		c.writeInventory(t, others+inside(node, "kubelet {\nconfig = { failSwapOn = true }\n}"))
-		expectAmong(t, c.followPreflight(t), vm, "swap-on")
+		c.ssh(t, vm, "timedatectl set-ntp false; date -s '+5 minutes'; echo NTP="+c.serveTime(t)+" >>/etc/systemd/timesyncd.conf")
+		expectAmong(t, c.followPreflight(t), vm, "swap-on", "clock-offset")
 		c.reboot(t, vm)
 		if left := c.findings(t, "FAIL"); len(left) > 0 {
 			t.Errorf("after a boot: %+v", left)
 		}
 	})
+}
+
+// serveTime answers SNTP requests (RFC 4330) on this machine's address in the lab, and returns that.
+func (c *cluster) serveTime(t *testing.T) string {
+	address := c.Net + ".253"
+	conn, err := net.ListenPacket("udp", address+":123")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	go func() {
+		const from1900 = 2208988800
+		for request := make([]byte, 48); ; {
+			_, client, err := conn.ReadFrom(request)
+			if err != nil {
+				return
+			}
+			at := time.Now()
+			stamp := binary.BigEndian.AppendUint64(nil, uint64(at.Unix()+from1900)<<32|uint64(at.Nanosecond())<<32/1e9)
+			header := []byte{4<<3 | 4, 1, 15: 0} // version 4, a server, stratum 1
+			_, _ = conn.WriteTo(slices.Concat(header, stamp, request[40:], stamp, stamp), client)
+		}
+	}()
+	return address
 }

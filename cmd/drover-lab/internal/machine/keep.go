@@ -150,7 +150,9 @@ func Boot(dir state.Dir, lab topology.Lab, m topology.Machine) error {
 	}
 	// Make /sys and /proc/sys writable in the machine, and give it a cgroup namespace.
 	env := append(os.Environ(), "SYSTEMD_NSPAWN_API_VFS_WRITABLE=1", "SYSTEMD_NSPAWN_USE_CGNS=1", "TERM=dumb")
-	return fmt.Errorf("%s: %w", m.Name, syscall.Exec(nspawn, nspawnArgs(dir, lab, m, root), env))
+	// nspawn mounts a writable /sys before it enters the network namespace, so that would show the links of this machine.
+	err = network.Enter(network.Namespace(lab.Name, m.Name), func() error { return syscall.Exec(nspawn, nspawnArgs(dir, lab, m, root), env) })
+	return fmt.Errorf("%s: %w", m.Name, err)
 }
 
 // assemble mounts the machine's overlay, with the image as the lower layer and the machine's own files as

@@ -213,7 +213,7 @@ func foreignKubernetes(_ *inventory.Cluster, s subject) diag.Problems {
 	return append(all, diag.Problem{
 		Measured: list, Wanted: "nothing in /etc/kubernetes",
 		Summary: fmt.Sprintf("/etc/kubernetes holds what drover did not write: %s", list),
-		Fix:     "is it the machine you mean? If it has left its cluster, `kubeadm reset` there, or remove the directory",
+		Fix:     "is it the machine you mean? If it has left its cluster, `mv -T /etc/kubernetes /etc/kubernetes.former` there",
 	})
 }
 

@@ -44,7 +44,9 @@ needs() {
     d=$root$p
     [ "$p" != /opt/cni ] || [ ! -e "$d/bin" ] || p=$p/bin d=$d/bin
     while [ ! -e "$d" ]; do d=${d%/*}; d=${d:-/}; done
-    case ,$(findmnt -rno VFS-OPTIONS -T "$d" | tail -n 1), in *,noexec,*) echo "noexec $p" ;; esac
+    # Not `findmnt -T`: its last line may be a mount that another one hides.
+    id=$(sed -n 's/^mnt_id:[[:space:]]*//p' /proc/self/fdinfo/3 3<"$d")
+    if grep -qE "^$id ([^ ]+ ){4}[^ ]*,noexec" /proc/self/mountinfo; then echo "noexec $p"; fi
   done
   # The higher of a link's value and that of "all" counts; 1 is strict.
   read -r all <"$root/proc/sys/net/ipv4/conf/all/rp_filter"
