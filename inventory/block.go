@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/droverctl/drover/inventory/diag"
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/droverctl/drover/inventory/diag"
 )
 
 // This file checks the structure of one HCL block against its spec, the grammar of that kind of block. It reports
@@ -183,6 +184,9 @@ func (b *block) unknownAttr(name string, at, whole diag.Range) {
 	if b.spec.kind == "" {
 		p.Summary = fmt.Sprintf("attribute %q is outside of any block", name)
 		p.Fix = "move it into the block it belongs to, one of: " + strings.Join(b.spec.blockNames(), ", ")
+	}
+	if all, ok := rootSpec.block(b.spec.kind); ok && slices.Contains(all.attrNames(), name) { // in a host's block of that kind
+		p.Fix = fmt.Sprintf("it is the same for all hosts: move it into the %s block of the inventory", all.kind)
 	}
 	if inner, ok := b.spec.block(name); ok {
 		p.Fix = fmt.Sprintf("%s is a block: write %s { … }, without =", name, inner.header())

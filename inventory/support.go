@@ -41,12 +41,15 @@ func SupportNotices(today time.Time, versions func(component string) []string) (
 
 const seeVersions = ": see `drover help reference-versions`"
 
-// Notices returns the SupportNotices of the inventory's versions, and one if drover does not support its Calico.
+// Notices returns the SupportNotices of the inventory's versions, and one for each that drover does not support.
 func (c *Cluster) Notices(today time.Time) []string {
-	versions, minors := c.Versions().ByName(), SupportedVersions().Calico
+	versions, s := c.Versions().ByName(), SupportedVersions()
 	notices := SupportNotices(today, func(component string) []string { return []string{versions[component]} })
-	if !slices.ContainsFunc(minors, func(minor string) bool { return strings.HasPrefix(c.Calico.Version, minor+".") }) {
-		notices = append(notices, fmt.Sprintf("this drover was not tested with calico %s, only with %s%s", c.Calico.Version, strings.Join(minors, ", "), seeVersions))
+	tested := map[string][]string{"kubernetes": s.Kubernetes, "etcd": s.Etcd, "containerd": s.Containerd, "calico": s.Calico}
+	for _, name := range sortedKeys(tested) {
+		if !slices.ContainsFunc(tested[name], func(minor string) bool { return strings.HasPrefix(versions[name], minor+".") }) {
+			notices = append(notices, fmt.Sprintf("this drover was not tested with %s %s, only with %s%s", name, versions[name], strings.Join(tested[name], ", "), seeVersions))
+		}
 	}
 	return notices
 }

@@ -14,7 +14,7 @@ at_boot() {
 `
 
 // Each FAIL whose fix is a command on the host is gone after that command, and stays so over a boot. TestStockHosts has
-// those of firewalls, and TestVirtualMachine those of a kernel.
+// those of firewalls, and TestAdviceLastsOnAVM those of a kernel.
 func TestAdviceLasts(t *testing.T) {
 	const master, node = "kube-master-1", "kube-node-1"
 	c := begin(t, stockLab, shape{Masters: 1, Nodes: 1, Routers: 1}, "--without", node+"=haproxy,curl,ipset")

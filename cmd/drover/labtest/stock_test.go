@@ -82,7 +82,8 @@ func (c *cluster) reboot(t *testing.T, machines ...string) {
 	}
 	for _, m := range machines {
 		labkit.Await(t, 10*time.Minute, m+" to boot", func() error {
-			time.Sleep(2 * time.Second) // logins would take the processors from the boot
+			// Logins take the processors from the shutdown and the boot.
+			time.Sleep(map[bool]time.Duration{false: 2 * time.Second, true: 15 * time.Second}[c.Kinds[m] == "vm"])
 			_, err := c.try(t.Context(), m, "[ ! -e /run/former-boot ] && systemctl is-system-running --wait | grep -E 'running|degraded'")
 			return err
 		})

@@ -2,9 +2,9 @@ package labtest
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -65,27 +65,15 @@ func TestVirtualMachine(t *testing.T) {
 	c.bootstrap(t)
 	c.kubectlIn(t, withoutProbes, "apply", "-f", "-")
 	c.writeInventory(t, others+node)
-	c.ssh(t, vm, "echo 'install overlay /bin/false' >/etc/modprobe.d/hardening.conf")
-	expectAmong(t, c.followPreflight(t), vm, "kernel-feature")
 	t.Log(lastLine(c.apply(t).Stdout))
 
-	ended := func(t *testing.T, pod, want string) {
-		t.Helper()
-		labkit.Await(t, 5*time.Minute, pod+" to end as "+want, func() error {
-			if got := c.kubectl(t, "get", "pod", pod, "-o", "jsonpath={.status.containerStatuses[0].state}"); !strings.Contains(got, want) {
-				time.Sleep(3 * time.Second)
-				return errors.New(got)
-			}
-			return nil
-		})
-	}
 	calico := c.kubectl(t, "get", "daemonset", "-n", "kube-system", "calico-node", "-o", "jsonpath={.spec.template.spec.containers[0].image}")
 	c.kubectlIn(t, fmt.Sprintf(podsOfVM, c.web(t)["image"], calico), "apply", "-f", "-")
 	c.kubectl(t, "wait", "--for=condition=Ready", "pod/orderly", "--timeout=5m", "--request-timeout=6m")
 	c.serve(t)
 	c.servedThroughEach(t)
 	t.Run("limits hold", func(t *testing.T) {
-		ended(t, "greedy", "OOMKilled")
+		c.kubectl(t, "wait", "pod/greedy", "--for=jsonpath={.status.containerStatuses[0].state.terminated.reason}=OOMKilled", "--timeout=5m", "--request-timeout=6m")
 		const script = `pid=$(pgrep -of '^/agnhost'); group=$(cut -d: -f3 /proc/$pid/cgroup); echo $group | cut -d/ -f2
 cat /sys/fs/cgroup$group/memory.swap.max /proc/$pid/attr/current
 main=/proc/$(systemctl show -P MainPID drover-haproxy)/oom_score_adj; cat $main; echo 0 >$main; systemctl reload drover-haproxy; cat $main`
@@ -100,15 +88,17 @@ main=/proc/$(systemctl show -P MainPID drover-haproxy)/oom_score_adj; cat $main;
 		}
 		first, last := id("--field-selector=metadata.name=orderly"), id("-l", "k8s-app=calico-node", "--field-selector=spec.nodeName="+vm)
 		c.reboot(t, vm)
-		ended(t, "orderly", "Completed")
-		stops := c.ssh(t, vm, "journalctl -b -1 -u containerd -o cat | grep StopContainer")
-		if at := strings.LastIndex(stops, first); at < 0 || strings.Index(stops, last) < at {
-			t.Errorf("Calico (%s) was not stopped after the pod (%s) had ended:\n%s", last, first, stops)
-		}
-		if why := c.kubectl(t, "get", "pod", "orderly", "-o", "jsonpath={.status.message}"); !strings.Contains(why, "node shutdown") {
-			t.Errorf("the kubelet has not ended the pod: %q", why)
+		// The journal tells, since an emulated kubelet may not get to tell the API. An exit with 0 has no exit_status.
+		stops := c.ssh(t, vm, "journalctl -b -1 -u containerd -o cat | grep -e StopContainer -e 'container exit event'")
+		before, _, stopped := strings.Cut(stops, last)
+		if !stopped || !regexp.MustCompile(first+`\S+ +pid:\d+ +exited_at`).MatchString(before) {
+			t.Errorf("the pod (%s) has not ended by itself before Calico (%s) was stopped:\n%s", first, last, stops)
 		}
 		c.ssh(t, vm, "grep vda1 /proc/swaps")
+		labkit.Await(t, 10*time.Minute, "Calico to be back", func() error {
+			time.Sleep(5 * time.Second)
+			return c.routesHeld(t)
+		})
 		c.recovers(t)
 		c.kubectl(t, "delete", "pods", "--all", "--request-timeout=2m")
 		c.serve(t)
@@ -121,15 +111,20 @@ main=/proc/$(systemctl show -P MainPID drover-haproxy)/oom_score_adj; cat $main;
 			t.Errorf("it still has:\n%s", left)
 		}
 	})
-	t.Run("the advice on swap and on the clock lasts", func(t *testing.T) {
-		c.writeInventory(t, others+inside(node, "kubelet {\nconfig = { failSwapOn = true }\n}"))
-		c.ssh(t, vm, "timedatectl set-ntp false; date -s '+5 minutes'; echo NTP="+c.serveTime(t)+" >>/etc/systemd/timesyncd.conf")
-		expectAmong(t, c.followPreflight(t), vm, "swap-on", "clock-offset")
-		c.reboot(t, vm)
-		if left := c.findings(t, "FAIL"); len(left) > 0 {
-			t.Errorf("after a boot: %+v", left)
-		}
-	})
+}
+
+// This is TestAdviceLasts for what takes a kernel and a clock of its own.
+func TestAdviceLastsOnAVM(t *testing.T) {
+	const vm = "kube-master-1"
+	c := begin(t, stockLab, shape{Masters: 1, Install: true, KubeletConfig: "failSwapOn = true", Kinds: map[string]string{vm: "vm"}})
+	c.ssh(t, vm, `echo 'install overlay /bin/false' >/etc/modprobe.d/hardening.conf
+timedatectl set-ntp false; date -s '+5 minutes'; echo NTP=`+c.serveTime(t)+" >>/etc/systemd/timesyncd.conf")
+	expectAmong(t, c.followPreflight(t), vm, "kernel-feature", "swap-on", "clock-offset")
+	c.reboot(t, vm)
+	if left := c.findings(t, "FAIL"); len(left) > 0 {
+		t.Errorf("after a boot: %+v", left)
+	}
+	c.ssh(t, vm, "modprobe overlay && ! grep vda /proc/swaps")
 }
 
 // serveTime answers SNTP requests (RFC 4330) on this machine's address in the lab, and returns that.

@@ -80,9 +80,14 @@ func (c *Conn) exec(ctx context.Context, t task) (host.Result, error) {
 // execWithTimeout runs a command until it exits, its time limit passes or ctx ends.
 func (c *Conn) execWithTimeout(ctx context.Context, t task, moved *traffic) (host.Result, error) {
 	limit := c.opts.Factor.Times(cmp.Or(t.Limit, defaultLimit))
-	op := "running " + t.text
 	ctx, cancel := wait.While(ctx, limit, t.Advanced)
 	defer cancel()
+	return c.execInSession(ctx, t, moved)
+}
+
+// execInSession runs a command until it exits or ctx ends.
+func (c *Conn) execInSession(ctx context.Context, t task, moved *traffic) (host.Result, error) {
+	op := "running " + t.text
 	release := func() {}
 	if !t.unqueued {
 		select {
@@ -119,7 +124,7 @@ func (c *Conn) execWithTimeout(ctx context.Context, t task, moved *traffic) (hos
 	if errors.Is(err, errMaxSessions) { // sshd refused the session: retry on an additional connection
 		var res host.Result
 		err = c.withOverflow(ctx, op, func(other *Conn) (err error) {
-			res, err = other.execWithTimeout(ctx, t, moved)
+			res, err = other.execInSession(ctx, t, moved)
 			return err
 		})
 		return res, err
