@@ -53,7 +53,7 @@ func (c *cluster) podRestarts(t *testing.T) string {
 
 // installed returns the images of the cluster's own workloads, and the versions of the programs on each host.
 func (c *cluster) installed(t *testing.T) string {
-	all := c.kubectl(t, "get", "daemonsets,deployments", "-n", "kube-system", "-o", "jsonpath={..image}")
+	all := c.kubectl(t, "get", "daemonsets,deployments", "-n", "kube-system", "-o", "jsonpath={..initContainers[*].image} {..containers[*].image}")
 	for _, h := range c.hosts() {
 		all += "\n" + c.ssh(t, h, "readlink -f /opt/drover/*/current | grep -v drover-controller")
 	}
