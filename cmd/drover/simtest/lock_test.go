@@ -288,9 +288,10 @@ func TestWhatAnotherRunIsAtIsNotInTheWay(t *testing.T) {
 	}
 
 	// Where nobody else was, it is in the way.
-	f.Settings = "kubelet { max_pods = 51 }\n"
+	f.Settings = "kubelet {\n  max_pods = 51\n  config = { failSwapOn = true }\n}\n"
 	f.Add(0)
 	out := said(t, f, 1, "apply", "--non-interactive")
+	says(t, out, "swap-on")
 	saysNot(t, out, "another drover run")
 	saysNot(t, out, "another run")
 }

@@ -18,7 +18,7 @@ var (
 func noChecks() []string {
 	return []string{
 		"drover-lab", "kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler", // programs
-		"bash-completion", "conntrack-tools", "procps-ng", // packages
+		"bash-completion", "ca-certificates", "conntrack-tools", "iptables-nft", "procps-ng", // packages
 		"kubelet-client", "kubelet-server", // certificates
 		"certificate-allowlist", "maximum-prefix", "node-ttl", "runtime-config", "warning-only", // settings of others
 	}

@@ -150,8 +150,7 @@ func TestPlan(t *testing.T) {
 	if kinds := imageKinds(h.lab); !slices.Contains(kinds, image.Puppet) {
 		t.Errorf("with a Puppet server it takes %v", kinds)
 	}
-	m := made{images: map[image.Kind]image.Image{image.Host: {Rootfs: "host"}, image.Puppet: {Rootfs: "puppet"}}}
-	if got := m.imageOf(h.lab.Machines[2]).Rootfs + " " + m.imageOf(h.lab.Machines[0]).Rootfs; got != "puppet host" {
+	if got := image.Of(h.lab.Machines[2]) + " " + image.Of(h.lab.Machines[0]); got != "puppet host" {
 		t.Errorf("a Puppet server and a node are made from %s", got)
 	}
 }

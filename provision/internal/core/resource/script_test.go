@@ -61,13 +61,16 @@ func TestHooksOfAStart(t *testing.T) {
 	}
 }
 
-// Felix is only restarted if it will choose the same kind of iptables again.
+// Felix is only restarted if it is pinned: another could come back with the other kind of iptables.
 func TestFelixIsRestarted(t *testing.T) {
-	for iptables, want := range map[string]string{"exit 0": "-HUP 9\n", "exit 1": ""} {
-		hosttest.Programs(t, map[string]string{"iptables": iptables})
-		script := probe.FindFelix() + "felix() { echo 9; }; kill() { echo \"$*\"; }\n" + felixScript
-		if res, err := (hosttest.Local{}).Probe(t.Context(), host.Script{Text: host.Whole(script)}.Cmd()); err != nil || res.Exit != 0 || string(res.Stdout) != want {
-			t.Errorf("iptables with %s: %q, %v, %v", iptables, res.Stdout, err, res.Err())
+	for environ, want := range map[string]string{"FELIX_IPTABLESBACKEND=NFT": "-HUP 9\n", "FELIX_IPTABLESBACKEND=Auto": "", "HOME=/": ""} {
+		root := t.TempDir()
+		if err := errors.Join(os.MkdirAll(root+"/proc/9", 0o755), os.WriteFile(root+"/proc/9/environ", []byte("A=b\x00"+environ+"\x00"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		script := probe.FindFelix() + "root=$1; felix() { echo 9; }; kill() { echo \"$*\"; }\n" + felixScript
+		if res, err := (hosttest.Local{}).Probe(t.Context(), host.Shell("drover-felix", script, root)); err != nil || res.Exit != 0 || string(res.Stdout) != want {
+			t.Errorf("with %s: %q, %v, %v", environ, res.Stdout, err, res.Err())
 		}
 	}
 }
