@@ -40,7 +40,12 @@ type deadline struct {
 type DeadlineError struct {
 	Limit time.Duration
 	Early time.Duration // how long before it the run was stopped
+	// Default means that --deadline was not given, and that timeout_factor stretches it.
+	Default bool
 }
+
+// Timeout reports whether it is one of drover's own time limits. A host that is alive at its end is called slow.
+func (e *DeadlineError) Timeout() bool { return e.Default }
 
 func (e *DeadlineError) Error() string {
 	text := fmt.Sprintf("stopped by the deadline of %s", e.Limit)
@@ -75,7 +80,7 @@ func (d *deadline) begin(c *cobra.Command) error {
 	}
 	ctx, cancel := context.WithCancelCause(c.Context())
 	c.SetContext(ctx)
-	stop := time.AfterFunc(d.limit-reserve, func() { cancel(&DeadlineError{d.limit, reserve}) })
+	stop := time.AfterFunc(d.limit-reserve, func() { cancel(&DeadlineError{d.limit, reserve, byDefault}) })
 	over := time.AfterFunc(d.limit+overtime, func() { close(d.over) })
 	if byDefault {
 		d.stretch = func(factor int) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/listing"
 )
@@ -36,6 +37,8 @@ func (r *removing) unreachable() (out diag.Problems, alive []string) {
 		}
 		// A node that sends heartbeats but cannot be reset over SSH is refused, and no flag overrides that.
 		switch running := !n.Reached && load.KubeletAlive(n.Name); {
+		case host.Slow(r.gone[n.On()]): // its pods may run although its heartbeats have stopped
+			out = append(out, diag.Problem{Summary: fmt.Sprintf("%s is slow, not gone: %v", n.On(), r.gone[n.On()]), Fix: "wait until it answers in time, or power it off"})
 		case running && n.Replaced: // a new machine takes over the node's name
 			out = append(out, diag.Problem{Summary: previousStillRunning(n)})
 			continue

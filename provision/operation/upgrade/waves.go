@@ -94,7 +94,7 @@ func (u *upgrading) inWaves(parts parts, first, then []string, last []plan.ID) (
 		}
 		gate := resource.Gate{
 			Name: fmt.Sprintf("wave-%d", n), What: "these nodes to be Ready again: " + listing.Short(hosts, 3), Limit: readyLimit, Reported: true,
-			Check: func(ctx context.Context, c *cluster.Client) error { return c.NodesReady(ctx, hosts...) },
+			Pullers: hosts, Check: func(ctx context.Context, c *cluster.Client) error { return c.NodesReady(ctx, hosts...) },
 		}
 		emptied := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !u.drains(parts, host) })
 		var cordons []plan.ID

@@ -107,7 +107,8 @@ const slowFix = "it answers, so look at its load (`uptime`, `vmstat 1`); " + hos
 func (c *Conn) blameSlowness(err error, before Stats) {
 	alive := (before.Execs == 0 || c.Stats().Received > before.Received) && !c.link.mute.Load()
 	var e *host.UnreachableError
-	if alive && errors.Is(err, context.DeadlineExceeded) && errors.As(err, &e) {
+	var limit interface{ Timeout() bool }
+	if alive && errors.As(err, &limit) && limit.Timeout() && errors.As(err, &e) {
 		e.Slow, e.Fix = true, slowFix
 	}
 }

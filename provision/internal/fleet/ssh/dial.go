@@ -200,6 +200,9 @@ func (a *attempt) explain(ctx context.Context, err error) error {
 	if a.banner == "" && !a.trusted { // otherwise it has answered
 		fix = "is the machine on, and is this its address? " + fix
 	}
+	if a.dialed && errors.Is(err, context.DeadlineExceeded) { // the kernel accepts for an sshd that gets no time to run
+		fix += "; " + host.SlowFix
+	}
 	return &host.UnreachableError{Host: a.hop.Name, Op: op, Err: err, Fix: fix}
 }
 

@@ -2,6 +2,7 @@ package ssh_test
 
 import (
 	"context"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,6 +18,15 @@ func TestALateHostIsSlow(t *testing.T) {
 	_, err := dial(t, targetOf(s), o).Run(t.Context(), run("true").Within(200*time.Millisecond))
 	wantUnreachable(t, err, "node-1: slow while", "timed out after 600ms", "timeout_factor")
 	wantWords(t, h.Ops()[0].Line, "export DROVER_FACTOR=3; ")
+}
+
+// The default deadline of check ends before a command's own limit does.
+func TestAHostIsSlowAtTheCallersLimit(t *testing.T) {
+	h, s := served(t, hosttest.Config{})
+	ctx, cancel := context.WithCancelCause(t.Context())
+	h.Inject(hosttest.Fault{Do: hosttest.Hang, Struck: func() { cancel(os.ErrDeadlineExceeded) }})
+	_, err := dial(t, targetOf(s), bare(t)).Run(ctx, run("true"))
+	wantUnreachable(t, err, "node-1: slow while", "timeout_factor")
 }
 
 func TestADeadHostIsNotSlow(t *testing.T) {

@@ -87,7 +87,7 @@ func signOf(ctx context.Context, r *observed.Reader, s *observed.State, m manife
 	port := r.Inventory().SSH.Port
 	if h, listed := r.Inventory().HostAt(m.Address); listed {
 		port = h.SSH.Port
-		if errors.As(s.Unreachable[h.Name], new(*host.AuthError)) {
+		if why := s.Unreachable[h.Name]; errors.As(why, new(*host.AuthError)) || host.Slow(why) {
 			sign = connectivity.Sign{Text: fmt.Sprintf("%s answers drover's SSH login", m.Address), Sure: true}
 		}
 	}
