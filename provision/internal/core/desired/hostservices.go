@@ -65,7 +65,7 @@ func (b *builder) networkServices(h inventory.Host) ([]plan.ID, error) {
 			if err != nil {
 				return err
 			}
-			header := host.Header("reload", [][2]string{{"units", strings.Join(units, " ")}, {"record", manifests.ReloadedPath}, {"settings", digest}}...)
+			header := host.Header("reload", [][2]string{{"root", ""}, {"units", strings.Join(units, " ")}, {"record", manifests.ReloadedPath}, {"settings", digest}}...)
 			_, err = shell.Run(ctx, host.Script{Text: host.Whole(header + reloadScript)}.Cmd())
 			return err
 		},
