@@ -165,7 +165,7 @@ func (c *Client) propose(ctx context.Context, planner operation.Planner, found a
 	}
 	proposal, err := planner.Plan(in)
 	if err == nil {
-		proposal.Wanted = proposal.Wanted.WithCalicoRules(found.State.Probes)
+		proposal.Wanted = proposal.Wanted.WithCalicoRules(found.State.Probes, in.Desired.PinsCalico())
 		return proposal, nil
 	}
 	full := fleet.WithUnreachable(leftOut(found, proposal), err)

@@ -87,7 +87,7 @@ func (w *rendering) all(ctx context.Context) (resource.Set, error) {
 		return resource.Set{}, err
 	}
 	all, err := r.All()
-	return all.WithCalicoRules(w.State.Probes), err
+	return all.WithCalicoRules(w.State.Probes, r.PinsCalico()), err
 }
 
 // ofHosts returns the resources of all hosts, as far as the inventory alone tells them. They need neither the digests of

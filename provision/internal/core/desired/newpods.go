@@ -7,7 +7,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 )
 
@@ -28,8 +30,8 @@ const (
 )
 
 // keepRunning adjusts set, the wanted manifest of one of drover's Deployments or DaemonSets, to the live object in
-// the cluster, so that applying it does not restart pods over differences that do not matter.
-func keepRunning(ctx context.Context, api getter, set *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+// the cluster, so that applying it does not restart pods over differences that do not matter. For pin, see PinsCalico.
+func keepRunning(ctx context.Context, api getter, set *unstructured.Unstructured, pin bool) (*unstructured.Unstructured, error) {
 	live, err := api.Get(ctx, kube.Ref{Key: kube.KeyOf(set), Version: set.GroupVersionKind().Version})
 	if err != nil {
 		return set, err
@@ -39,10 +41,44 @@ func keepRunning(ctx context.Context, api getter, set *unstructured.Unstructured
 			return nil, err
 		}
 	}
-	if kube.KeyOf(set) == CalicoNode() {
-		return trimCalicoNode(set, live)
+	if kube.KeyOf(set) != CalicoNode() {
+		return set, nil
 	}
-	return set, nil
+	if live != nil && !pin {
+		if set, err = withoutNewPin(set, live); err != nil {
+			return nil, err
+		}
+	}
+	return trimCalicoNode(set, live)
+}
+
+// PinsCalico reports whether a run may pin the data plane of a calico-node that runs. A host that is down would stop its
+// rollout, and one that is only out of reach would keep legacy rules that drop the traffic of new pods.
+func (in Inputs) PinsCalico() bool {
+	return !slices.ContainsFunc(in.Cluster.Hosts(), func(h inventory.Host) bool { return in.Unreachable(h.Name) })
+}
+
+// withoutNewPin returns set without the variables that pin the data plane, if the live object lacks them.
+func withoutNewPin(set, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	env := func(container any) []any {
+		c, _ := container.(map[string]any)
+		list, _ := c["env"].([]any)
+		return list
+	}
+	pins := func(variable any) bool {
+		v, _ := variable.(map[string]any)
+		return v["name"] == calico.BackendVariable || v["name"] == calico.ModeVariable
+	}
+	if slices.ContainsFunc(containers(live, "containers"), func(c any) bool { return slices.ContainsFunc(env(c), pins) }) {
+		return set, nil
+	}
+	set, main := set.DeepCopy(), containers(set, "containers")
+	for _, c := range main {
+		if list := env(c); list != nil {
+			c.(map[string]any)["env"] = slices.DeleteFunc(list, pins)
+		}
+	}
+	return set, unstructured.SetNestedSlice(set.Object, main, podSpec("containers")...)
 }
 
 // sameImages returns a copy of set that keeps live's image references where the two differ only by an @digest

@@ -5,8 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 )
 
@@ -30,7 +32,7 @@ func nodeSet(steps ...string) *unstructured.Unstructured {
 // not changed.
 func TestCalicoNodeIsLeanInNewClustersAlone(t *testing.T) {
 	release := nodeSet("upgrade-ipam", "install-cni", "mount-bpffs")
-	lean, err := keepRunning(t.Context(), objects{}, release)
+	lean, err := keepRunning(t.Context(), objects{}, release, true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +55,7 @@ func TestCalicoNodeIsLeanInNewClustersAlone(t *testing.T) {
 		live *unstructured.Unstructured
 		want int
 	}{"as the release has it": {release, 3}, "lean": {lean, 1}} {
-		got, err := keepRunning(t.Context(), objects{key: c.live}, release)
+		got, err := keepRunning(t.Context(), objects{key: c.live}, release, true)
 		if err != nil || len(names(got)) != c.want {
 			t.Errorf("over one that is %s: %v, %v", name, names(got), err)
 		}
@@ -82,7 +84,7 @@ func TestPodsRunOnWithTheSameImage(t *testing.T) {
 		if c.runs != "" {
 			there[kube.KeyOf(wanted).String()] = set(c.runs)
 		}
-		got, err := keepRunning(t.Context(), there, wanted)
+		got, err := keepRunning(t.Context(), there, wanted, true)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -93,6 +95,30 @@ func TestPodsRunOnWithTheSameImage(t *testing.T) {
 		}
 		if containers(wanted, "containers")[0].(map[string]any)["image"] != c.wanted {
 			t.Error("what is wanted was written to")
+		}
+	}
+}
+
+// While a host is away, a calico-node that runs gets no pin, and loses none.
+func TestPinWaitsForAllHosts(t *testing.T) {
+	with := func(names ...string) *unstructured.Unstructured {
+		set, env := nodeSet("upgrade-ipam"), []any{}
+		for _, name := range names {
+			env = append(env, map[string]any{"name": name})
+		}
+		if err := unstructured.SetNestedSlice(set.Object, []any{map[string]any{"env": env}}, podSpec("containers")...); err != nil {
+			t.Fatal(err)
+		}
+		return set
+	}
+	pinned, former := with("IP", calico.BackendVariable, calico.ModeVariable), with("IP")
+	for _, c := range []struct {
+		live, want *unstructured.Unstructured
+		pin        bool
+	}{{former, pinned, true}, {former, former, false}, {pinned, pinned, false}} {
+		got, err := keepRunning(t.Context(), objects{CalicoNode().String(): c.live}, pinned, c.pin)
+		if d := cmp.Diff(c.want, got); err != nil || d != "" {
+			t.Errorf("pin %t: %v\n%s", c.pin, err, d)
 		}
 	}
 }

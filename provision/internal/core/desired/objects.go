@@ -121,8 +121,9 @@ func (b *builder) applyAll(objs []*unstructured.Unstructured, needs []plan.ID) [
 		case kind == "Secret" && o.GetName() == calico.MeshSecretName:
 			keep = withKeptMeshSecret
 		case slices.Contains(workloads(), kube.KeyOf(o)):
-			r.Complete = func(ctx context.Context, api *kube.Client, set *unstructured.Unstructured) (*unstructured.Unstructured, error) {
-				return keepRunning(ctx, api, set)
+			pin := b.PinsCalico()
+			keep = func(ctx context.Context, api getter, set *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+				return keepRunning(ctx, api, set, pin)
 			}
 		}
 		if keep != nil {
@@ -182,20 +183,10 @@ func (b *builder) workloads(needs []plan.ID) {
 		}
 	}
 	b.add(resource.Gate{Name: gateWorkloads, What: "Calico and CoreDNS to run everywhere", Limit: 5 * time.Minute, Needs: needs, Reported: true,
-		Again: rolls, Done: updatedCalicoPods, Pullers: there, Check: rolledOut, Anew: afterHeartbeats(there, leaseVersions, func(ctx context.Context, c *cluster.Client) error {
+		Again: rolls, Done: resource.UpdatedPods(CalicoNode()), Pullers: there, Check: rolledOut, Anew: afterHeartbeats(there, leaseVersions, func(ctx context.Context, c *cluster.Client) error {
 			if err := rolledOut(ctx, c); err != nil {
 				return err
 			}
 			return podsReady(ctx, c, away, keys)
 		}), Explain: both(b.unansweredPeers, pods(keys...))})
-}
-
-// updatedCalicoPods returns how many pods of calico-node have its latest settings, or 0 if that cannot be read.
-func updatedCalicoPods(ctx context.Context, c *cluster.Client) (n int64) {
-	if api, err := c.API(ctx); err == nil {
-		if set, _ := api.Get(ctx, kube.Ref{Key: CalicoNode(), Version: "v1"}); set != nil {
-			n, _, _ = unstructured.NestedInt64(set.Object, "status", "updatedNumberScheduled")
-		}
-	}
-	return n
 }

@@ -77,12 +77,9 @@ func (g Gate) Apply(ctx context.Context, w Env, c plan.Change) error {
 		What: g.What, Limit: g.Limit, Every: 300 * time.Millisecond, Advanced: w.Pulling(g.Pullers...),
 		Check: func(ctx context.Context) error { return check(ctx, w.Cluster) },
 	}
-	if pulling, most := condition.Advanced, int64(0); g.Done != nil {
-		condition.Advanced = func(ctx context.Context) bool {
-			before := most
-			most = max(most, g.Done(ctx, w.Cluster))
-			return pulling != nil && pulling(ctx) || most > before && before > 0
-		}
+	if pulling := condition.Advanced; g.Done != nil {
+		rising := w.rising(g.Done)
+		condition.Advanced = func(ctx context.Context) bool { return rising(ctx) || pulling != nil && pulling(ctx) }
 	}
 	if g.Reported {
 		condition.Obstacle = w.NoWrites

@@ -9,6 +9,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/machine/interference"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -22,8 +23,8 @@ var legacyScript host.Code
 func LegacyRulesID(hostname string) plan.ID { return plan.NewID(hostname, "rules", "calico-backend") }
 
 // legacyRules returns that step. It deletes the old rules as soon as Felix has written the new ones, so that network
-// policies hold all the time.
-func legacyRules(planned probe.Snapshot, needs []plan.ID, limit time.Duration) Step {
+// policies hold all the time. calicoNode is the DaemonSet, which reaches one host after another.
+func legacyRules(planned probe.Snapshot, needs []plan.ID, calicoNode kube.Key) Step {
 	hostname, scope := planned.Host, rulesScope()
 	scope.PodNetwork = planned.Scope.PodNetwork
 	want := plan.State{"rules": "in nftables"}
@@ -42,7 +43,8 @@ func legacyRules(planned probe.Snapshot, needs []plan.ID, limit time.Duration) S
 			}
 			var snap probe.Snapshot
 			err = wait.For(ctx, wait.Condition{
-				What: "Calico on " + hostname + " to write its rules to nftables", Limit: limit, Every: time.Second,
+				What: "Calico on " + hostname + " to write its rules to nftables", Limit: 5 * time.Minute, Every: time.Second,
+				Advanced: w.rising(UpdatedPods(calicoNode)),
 				Check: func(ctx context.Context) (err error) {
 					if snap, err = probe.Probe(ctx, h, scope); err == nil && snap.Running.Legacy == probe.LegacyInUse {
 						err = errors.New("calico-node has not restarted there yet")
@@ -54,7 +56,7 @@ func legacyRules(planned probe.Snapshot, needs []plan.ID, limit time.Duration) S
 				return err
 			}
 			if slices.ContainsFunc(snap.Running.Foreign.Chains, interference.Chain.IsLegacy) {
-				return diag.WithFix(errors.New("the chain FORWARD of legacy iptables has the policy DROP, and only Calico's old rules let pods' traffic pass"),
+				return diag.WithFix(errors.New("legacy iptables drop what they do not accept, and only Calico's old rules let pods' traffic pass"),
 					"accept that traffic there, as `drover status` says, and run this again")
 			}
 			_, err = h.Run(ctx, host.Script{Text: host.Whole(host.Header("legacy rules") + interference.ChainsScript() + legacyScript)}.Cmd())

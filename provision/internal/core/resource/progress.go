@@ -8,8 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 )
 
 // This file tells whether long work on a host advances, for host.Cmd.Advanced and wait.Condition.Advanced.
@@ -65,5 +69,28 @@ func (w Env) Pulling(names ...string) func(context.Context) bool {
 		}
 		all.Wait()
 		return grown.Load()
+	}
+}
+
+// rising reports progress when a count of finished work is higher than ever before.
+func (w Env) rising(done func(context.Context, *cluster.Client) int64) func(context.Context) bool {
+	var most int64
+	return func(ctx context.Context) bool {
+		before := most
+		most = max(most, done(ctx, w.Cluster))
+		return most > before && before > 0
+	}
+}
+
+// UpdatedPods returns a count for Gate.Done: the pods of a DaemonSet that have its latest settings, or 0 if that cannot be
+// read.
+func UpdatedPods(key kube.Key) func(context.Context, *cluster.Client) int64 {
+	return func(ctx context.Context, c *cluster.Client) (n int64) {
+		if api, err := c.API(ctx); err == nil {
+			if set, _ := api.Get(ctx, kube.Ref{Key: key, Version: "v1"}); set != nil {
+				n, _, _ = unstructured.NestedInt64(set.Object, "status", "updatedNumberScheduled")
+			}
+		}
+		return n
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
@@ -65,8 +66,9 @@ func rulesScope() probe.Scope { return probe.Scope{Units: []string{manifests.Kub
 func CalicoRulesID(hostname string) plan.ID { return plan.NewID(hostname, "rules", "calico") }
 
 // WithCalicoRules returns the set with a step for each of its hosts on which Calico's rules are missing, or in legacy
-// iptables. Other hosts get none, so that the plan of a cluster that is well does not grow.
-func (s Set) WithCalicoRules(probes map[string]probe.Snapshot) Set {
+// iptables. Other hosts get none, so that the plan of a cluster that is well does not grow. pin is false if the run
+// leaves Felix's backend as it is.
+func (s Set) WithCalicoRules(probes map[string]probe.Snapshot, pin bool) Set {
 	wrong := map[plan.ID]probe.Running{}
 	for name, snap := range probes {
 		if snap.Running.Calico == probe.RulesMissing || snap.Running.Legacy != "" {
@@ -76,9 +78,10 @@ func (s Set) WithCalicoRules(probes map[string]probe.Snapshot) Set {
 	if len(wrong) == 0 {
 		return s
 	}
+	calicoNode := kube.Key{Group: "apps", Kind: "DaemonSet", Namespace: "kube-system", Name: "calico-node"}
 	var pins []plan.ID // the DaemonSet that pins Felix, if this run may change it
 	for _, r := range s.Resources {
-		if o, ok := r.(Object); ok && !o.Leave && o.Object.GetKind() == "DaemonSet" && o.Object.GetName() == "calico-node" {
+		if o, ok := r.(Object); ok && pin && !o.Leave && kube.KeyOf(o.Object) == calicoNode {
 			pins = []plan.ID{ObjectID(o.Object)}
 		}
 	}
@@ -89,8 +92,7 @@ func (s Set) WithCalicoRules(probes map[string]probe.Snapshot) Set {
 			steps = append(steps, calicoRules(item.ID.Host(), append([]plan.ID{item.ID}, item.Needs...)))
 		case found.Legacy == probe.LegacyStale, found.Legacy != "" && pins != nil:
 			packages := slices.DeleteFunc(slices.Clone(item.Needs), func(id plan.ID) bool { return id != PackagesID(id.Host()) })
-			rollout := felixLimit + time.Duration(len(probes))*time.Minute // one host after another
-			steps = append(steps, legacyRules(probes[item.ID.Host()], append(packages, pins...), rollout))
+			steps = append(steps, legacyRules(probes[item.ID.Host()], append(packages, pins...), calicoNode))
 		}
 	}
 	return s.With(steps...)

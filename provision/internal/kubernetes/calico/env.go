@@ -33,6 +33,12 @@ type variable struct {
 	inRelease   bool // Calico's manifest must already set it; if not, it was probably renamed
 }
 
+// The variables that pin Felix's data plane.
+const (
+	BackendVariable = "FELIX_IPTABLESBACKEND"
+	ModeVariable    = "FELIX_NFTABLESMODE"
+)
+
 // nodeEnv returns the variables that drover sets for every calico-node.
 func nodeEnv() []variable {
 	return []variable{
@@ -45,8 +51,8 @@ func nodeEnv() []variable {
 		{name: "IP_AUTODETECTION_METHOD", value: "kubernetes-internal-ip"},
 		// Left to itself, Felix takes legacy iptables on a host that lacks the program iptables, and from 3.32 on its
 		// own nftables mode. When it changes its mind, the former rules stay and drop the traffic of new pods.
-		{name: "FELIX_IPTABLESBACKEND", value: "NFT"},
-		{name: "FELIX_NFTABLESMODE", value: "Disabled"},
+		{name: BackendVariable, value: "NFT"},
+		{name: ModeVariable, value: "Disabled"},
 	}
 }
 

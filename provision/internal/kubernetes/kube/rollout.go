@@ -147,6 +147,8 @@ func daemonSetTrouble(d *appsv1.DaemonSet, l unreachablePods) string {
 	switch s := d.Status; {
 	case s.ObservedGeneration < d.Generation:
 		return "has not been processed by its controller yet"
+	case s.UpdatedNumberScheduled < want && l.nodes > 0:
+		return fmt.Sprintf("has %d of %d updated pods, and updates no more while a node is down", s.UpdatedNumberScheduled, want)
 	case s.UpdatedNumberScheduled < want:
 		return fmt.Sprintf("has %d of %d updated pods", s.UpdatedNumberScheduled, want)
 	case s.NumberAvailable-l.available < want:

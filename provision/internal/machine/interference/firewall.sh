@@ -84,9 +84,18 @@ drops() {
   done
   for x in $xt; do
     case "$x $(ask "$x" -w $((2 * ${DROVER_FACTOR:-1})) -S FORWARD)" in
-      # Calico's rules there are about to go. Only a rule for the pods' network is sure to take their place.
-      'iptables-legacy -P FORWARD DROP'*cali-FORWARD*) ask "$x" -w $((2 * ${DROVER_FACTOR:-1})) -S | grep -qe "-d $pods .*-j ACCEPT" ;;
+      'iptables-legacy -P FORWARD DROP'*cali-FORWARD*) legacy_accepts 'FORWARD|ufw-user-forward' "-s $pods" && legacy_accepts 'FORWARD|ufw-user-forward' "-d $pods" ;;
       *' -P FORWARD DROP'*) accepts FORWARD "$x" -w $((2 * ${DROVER_FACTOR:-1})) -S ;;
     esac || echo "drops $x ip filter FORWARD"
+    [ "$x" = iptables-legacy ] || continue
+    case $(ask "$x" -w $((2 * ${DROVER_FACTOR:-1})) -S INPUT) in
+      '-P INPUT DROP'*cali-INPUT* | *cali-INPUT*'-A INPUT -j DROP'* | *cali-INPUT*'-A INPUT -j REJECT'*) legacy_accepts 'INPUT|ufw-user-input' "-s $pods|-i cali\\+" ;;
+    esac || echo "drops $x ip filter INPUT"
   done
+}
+
+# legacy_accepts CHAINS MATCH succeeds if one of those chains of legacy iptables accepts all that matches. Calico's rules
+# there are about to go, and only such a rule is sure to take their place.
+legacy_accepts() {
+  ask iptables-legacy -w $((2 * ${DROVER_FACTOR:-1})) -S | grep -qxE -e "-A ($1) ($2)( -m comment --comment .*)? -j ACCEPT"
 }

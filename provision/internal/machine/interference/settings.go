@@ -35,6 +35,7 @@ type DropIn struct {
 }
 
 // Chain is a forward chain of the firewall that drops what it does not accept, and that has no rule for the cluster's traffic.
+// It may also be INPUT of legacy iptables, while Calico's rules there accept what pods send to their host.
 type Chain struct {
 	Tool   string `json:"tool"` // the program that shows it: "nft", "iptables-nft" or "iptables-legacy"
 	Family string `json:"family"`
@@ -99,6 +100,9 @@ func (s Settings) ForwardFaults(c *inventory.Cluster, role inventory.Role) (all 
 	}
 	for _, ch := range s.Chains {
 		switch ofUFW := s.Manager == UFW && ch.ofIPTables(); {
+		case ch.IsLegacy() && ch.Name == "INPUT":
+			all = append(all, Fault{ForwardCheck, "the chain INPUT of legacy iptables drops what pods send to this host, once Calico's rules have left it",
+				"accept that in it, also in the rules that a boot loads: run `iptables-legacy -I INPUT -i cali+ -j ACCEPT`"})
 		case ch.Table == string(Firewalld):
 			all = append(all, Fault{ForwardCheck, "firewalld rejects what other hosts and clients send to pods' addresses", Firewalld.AllowPods(c)})
 		case ofUFW && (s.Strict || ch.drops(c, role)):

@@ -31,8 +31,8 @@ calico_rules() {
     if [ "$x" = nft ]; then look nft -t list chain ip filter FORWARD; else look "$x" -w $((2 * ${DROVER_FACTOR:-1})) -S FORWARD; fi || { blind=yes; continue; }
     case $out in *cali-*) shown_by=${shown_by:-$x}; [ "$x" = iptables-legacy ] && legacy=yes ;; esac
   done
-  # Without iptables, Felix has chosen the legacy tables unless it was pinned. Only it loads their table raw.
-  [ "$blind" ] && ! has iptables && grep -qsx raw "$root/proc/net/ip_tables_names" && felix >/dev/null && legacy=yes
+  # RHEL has no program for the legacy tables. Only Felix loads their table raw, which stays until the next boot.
+  [ "$blind" ] && ! has iptables-legacy && grep -qsx raw "$root/proc/net/ip_tables_names" && felix >/dev/null && legacy=yes
   if [ "$legacy" ]; then
     case $shown_by in *nft) pinned_felix >/dev/null ;; *) false ;; esac && echo 'legacy stale' || echo 'legacy in use'
   fi
