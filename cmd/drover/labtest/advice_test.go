@@ -22,9 +22,11 @@ func TestAdviceLasts(t *testing.T) {
 for unit in k3s docker etcd kube-proxy; do at_boot $unit 'sleep infinity'; done
 mkdir -p /etc/kubernetes/manifests /var/lib/etcd/member /etc/cni/net.d; echo '{}' >/etc/cni/net.d/05-other.conf
 echo "nft 'add table inet site; add chain inet site through { type filter hook forward priority 0; policy drop; }'" >/etc/rules
+printf 'iptables-legacy %s\n' '-P FORWARD DROP' '-N cali-INPUT' '-A INPUT -j cali-INPUT' '-A INPUT -i eth0 -j ACCEPT' '-A INPUT -i lo -j ACCEPT' '-P INPUT DROP' >>/etc/rules
 at_boot rules 'sh /etc/rules'
+systemd-run --quiet --scope setsid -f socat TCP-LISTEN:2379,reuseaddr,fork /dev/null </dev/null >/dev/null 2>&1
 at_boot squatter 'exec socat TCP-LISTEN:6443,reuseaddr,fork /dev/null'
-`+listening(6443))
+(`+listening(6443)+")\n"+listening(2379))
 	c.ssh(t, node, atBoot+`
 echo `+c.ssh(t, master, "cat /etc/machine-id")+` >/etc/machine-id
 sed -i /localhost/d /etc/hosts

@@ -146,8 +146,15 @@ func TestStockHosts(t *testing.T) {
 	c.writeInventory(t, first.Stdout+c.blocksOf(t, "artifacts|bigip|kubelet|containerd|kube_proxy"))
 	c.ssh(t, ubuntu, `printf '[Match]\nType=ether\n[Network]\nDHCP=yes\n' >/etc/systemd/network/90-all.network; networkctl reload`) // as cloud images have
 	c.ssh(t, master, "echo StrictForwardPorts=yes >>/etc/firewalld/firewalld.conf")                                                 // only for its advice: version 1 ignores it
+	// What an operator has limited, or written by hand, stays so. The pods in the zone trusted are a common recipe.
+	const byHand = "# by hand"
+	c.ssh(t, ubuntu, "ufw allow from 192.0.2.0/24 to any port 10250 proto tcp")
+	c.ssh(t, rhel, `f() { firewall-cmd "$@" && firewall-cmd --permanent "$@"; }; f --zone=trusted --add-source=`+podCIDR+`
+f --add-rich-rule='rule family=ipv4 source address=192.0.2.0/24 port port=10250 protocol=tcp accept'; echo '`+byHand+"' >>/etc/resolv.conf")
 
 	failed := c.followPreflight(t)
+	c.ssh(t, ubuntu, "! ufw status | grep '10250.*Anywhere'")
+	c.ssh(t, rhel, "! firewall-cmd --query-port=10250/tcp")
 	expectAmong(t, failed, bare, "package-missing")
 	for _, h := range []string{master, ubuntu, rhel} {
 		expectAmong(t, failed, h, "package-missing", "port-unreachable", "forward-policy")
@@ -158,7 +165,7 @@ func TestStockHosts(t *testing.T) {
 	c.servedThroughEach(t)
 	soon(c.namesResolve)(t)
 	c.ssh(t, ubuntu, "grep -x 'resolvConf: /run/systemd/resolve/resolv.conf' /var/lib/kubelet/config.yaml && ! networkctl list 'cali*' | grep cali | grep -v unmanaged")
-	c.ssh(t, rhel, "NetworkManager --print-config | grep '^unmanaged-devices=.*cali'")
+	c.ssh(t, rhel, "NetworkManager --print-config | grep '^unmanaged-devices=.*cali' && grep -x '"+byHand+"' /etc/resolv.conf")
 
 	t.Run("a restart of the network's service", func(t *testing.T) {
 		c.ssh(t, ubuntu, "ip route add blackhole 192.0.2.0/24 proto 80 && systemctl restart systemd-networkd systemd-resolved")

@@ -117,7 +117,8 @@ main=/proc/$(systemctl show -P MainPID drover-haproxy)/oom_score_adj; cat $main;
 func TestAdviceLastsOnAVM(t *testing.T) {
 	const vm = "kube-master-1"
 	c := begin(t, stockLab, shape{Masters: 1, Install: true, KubeletConfig: "failSwapOn = true", Kinds: map[string]string{vm: "vm"}})
-	c.ssh(t, vm, `echo 'install overlay /bin/false' >/etc/modprobe.d/hardening.conf
+	c.ssh(t, vm, `sed -i /swap/d /etc/fstab # systemd finds the partition without it
+echo 'install overlay /bin/false' >/etc/modprobe.d/hardening.conf
 timedatectl set-ntp false; date -s '+5 minutes'; echo NTP=`+c.serveTime(t)+" >>/etc/systemd/timesyncd.conf")
 	expectAmong(t, c.followPreflight(t), vm, "kernel-feature", "swap-on", "clock-offset")
 	c.reboot(t, vm)

@@ -72,7 +72,7 @@ func portTaken(c *inventory.Cluster, s subject) diag.Problems {
 			all = append(all, diag.Problem{
 				Measured: l.Holder(), Wanted: fmt.Sprintf("port %d free for %s", p.number, p.component),
 				Summary: fmt.Sprintf("port %d, for %s, is taken: %s listens on %s", p.number, p.component, l.Holder(), l.Address),
-				Fix:     fmt.Sprintf("have it listen on another port, or stop it (`systemctl disable --now %s`)", stoppable(l)),
+				Fix:     fmt.Sprintf("have it listen on another port, or %s", stop(l)),
 			})
 		}
 	}
@@ -105,12 +105,15 @@ func (s subject) ours(unit string) bool {
 	return unit != "" && slices.ContainsFunc(s.facts.Units, func(u hostfacts.Unit) bool { return u.Name == unit && u.Ours })
 }
 
-// stoppable names the unit to stop in order to free a listener's port, for a message.
-func stoppable(l hostfacts.Listener) string {
-	if l.Unit == "" {
-		return "its unit"
+// stop says how to end a listener. The scope of a login has other processes too, and cannot be disabled.
+func stop(l hostfacts.Listener) string {
+	switch {
+	case strings.HasSuffix(l.Unit, ".service"):
+		return fmt.Sprintf("stop it (`systemctl disable --now %s`)", l.Unit)
+	case l.PID != 0:
+		return fmt.Sprintf("stop it (`kill %d`)", l.PID)
 	}
-	return l.Unit
+	return "stop it"
 }
 
 // Units that conflict with drover's. Docker and the distribution's containerd use the same containerd socket and directory.

@@ -101,7 +101,7 @@ func (r checkInput) hostPortProblem(from []Attempt) diag.Problem {
 		Summary: fmt.Sprintf("there is no connection to its port %d (%s) from %s: %s", a.At.Port(), a.For, listed(names), a.Outcome),
 		Fix:     "let TCP to " + a.At.String() + " through from there: " + cause(a),
 	}
-	if fix := r.openPorts(a); fix != "" {
+	if fix := r.openPorts(from); fix != "" {
 		p.Fix = fix
 	}
 	if a.Outcome == Refused && a.Listener == Unknown { // the port may just not be open yet
@@ -116,21 +116,31 @@ func (r checkInput) hostPortProblem(from []Attempt) diag.Problem {
 	return p
 }
 
-// openPorts returns the fix for a failed attempt if firewalld or ufw at its destination has the port closed, and
-// otherwise "". It opens all ports that the host needs: some are not tested until another host joins.
-func (r checkInput) openPorts(a Attempt) string {
+// openPorts returns the fix for failed attempts at one port if firewalld or ufw there has it closed, and otherwise "".
+// It opens all ports that the host needs: some are not tested until another host joins. A port that the operator has
+// limited to some sources stays limited.
+func (r checkInput) openPorts(failed []Attempt) string {
+	a := failed[0]
 	from, _ := r.Cluster.Host(a.From)
 	to, _ := r.Cluster.Host(a.To)
 	s := subject{to, r.Facts[a.To]}
 	link, _ := s.ownInterface()
 	firewall, manager := s.facts.Firewall, s.facts.Foreign.Manager
 	zone := firewall.Zone(from.Address, link.Name)
-	if manager == "" || !firewall.Closes(zone, a.At.Port()) {
+	switch closes, limited := firewall.Closes(zone, a.At.Port(), from.Address); {
+	case manager == "" || !closes:
 		return ""
+	case limited:
+		var addresses []string
+		for _, f := range failed {
+			h, _ := r.Cluster.Host(f.From)
+			addresses = append(addresses, h.Address.String())
+		}
+		return fmt.Sprintf("%s there has this port open only to other addresses: %s", manager, manager.AllowPortFrom(zone, a.At.Port(), addresses))
 	}
 	var closed []string
 	for _, p := range ports(r.Cluster, s) {
-		if p.at != loopback && p.number != manifests.ProxyHealthPort && firewall.Closes(zone, p.number) {
+		if closes, limited := firewall.Closes(zone, p.number, from.Address); closes && !limited && p.at != loopback && p.number != manifests.ProxyHealthPort {
 			closed = append(closed, fmt.Sprint(p.number))
 		}
 	}

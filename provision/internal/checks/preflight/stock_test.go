@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -71,14 +72,21 @@ func stockRows() map[string]row {
 
 // The fix for a port names the firewall, and its zone, only if that has the port closed.
 func TestFixNamesTheCauseThatWasSeen(t *testing.T) {
+	open := func(zone, ports, from string) []hostfacts.Opening {
+		return []hostfacts.Opening{{Zone: zone, Ports: ports, From: netip.MustParsePrefix(from)}}
+	}
+	const all, others = "0.0.0.0/0", "192.0.2.0/24"
 	for _, test := range []struct {
 		manager interference.Manager
 		hostfacts.Firewall
 		want string
 	}{
 		{interference.UFW, hostfacts.Firewall{Default: "ufw"}, "`ufw allow 10250,179/tcp`"},
-		{interference.UFW, hostfacts.Firewall{Default: "ufw", Open: map[string][]string{"ufw": {"10000-11000"}}}, "or one between them"},
-		{interference.Firewalld, hostfacts.Firewall{Default: "public", Bound: [][]string{{"dmz", "eth0"}}, Open: map[string][]string{"public": {"10250"}, "dmz": {"179"}}},
+		{interference.UFW, hostfacts.Firewall{Default: "ufw", Open: open("ufw", "10000-11000", all)}, "or one between them"},
+		{interference.UFW, hostfacts.Firewall{Default: "ufw", Open: open("ufw", "10250", "10.0.0.0/8")}, "or one between them"},
+		{interference.UFW, hostfacts.Firewall{Default: "ufw", Open: open("ufw", "10250", others)}, "ufw allow from $a to any port 10250 proto tcp"},
+		{interference.UFW, hostfacts.Firewall{Default: "ufw", Open: open("ufw", "179", others)}, "`ufw allow 10250/tcp`"},
+		{interference.Firewalld, hostfacts.Firewall{Default: "public", Bound: [][]string{{"dmz", "eth0"}}, Open: append(open("public", "10250", all), open("dmz", "179", all)...)},
 			"--zone=dmz --add-port=10250/tcp`"},
 		{interference.Firewalld, hostfacts.Firewall{Default: "public", Bound: [][]string{{"work", "10.0.0.0/8"}, {"dmz", "eth0"}}}, "--zone=work "},
 	} {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	_ "embed"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -16,10 +15,17 @@ var firewallScript host.Code
 
 // Firewall has the settings of firewalld or ufw for incoming connections. ufw counts as one zone.
 type Firewall struct {
-	Default string              // the zone of all that is not bound; "" if there is none that filters
-	Bound   [][]string          // each is a zone, followed by its links or source networks
-	Open    map[string][]string // by zone, the TCP ports that are open to all: "22", "2379-2380" or "any"
-	Flushes bool                // a reload deletes the iptables rules of others
+	Default string     // the zone of all that is not bound; "" if there is none that filters
+	Bound   [][]string // each is a zone, followed by its links or source networks
+	Open    []Opening
+	Flushes bool // a reload deletes the iptables rules of others
+}
+
+// Opening is a rule that opens TCP ports.
+type Opening struct {
+	Zone  string
+	Ports string       // "22", "2379-2380" or "any"
+	From  netip.Prefix // 0.0.0.0/0 for all
 }
 
 // add records a line of firewall.sh.
@@ -31,11 +37,14 @@ func (f *Firewall) add(line string) {
 		f.Default = w[1]
 	case len(w) > 2 && w[0] == "bound":
 		f.Bound = append(f.Bound, w[1:])
-	case len(w) == 3 && w[0] == "open":
-		if f.Open == nil {
-			f.Open = map[string][]string{}
+	case len(w) == 4 && w[0] == "open":
+		from, err := netip.ParsePrefix(w[3])
+		if err != nil { // one address; the name of a set contains none
+			from, _ = netip.ParsePrefix(w[3] + "/32")
 		}
-		f.Open[w[1]] = append(f.Open[w[1]], strings.Split(strings.ReplaceAll(w[2], ":", "-"), ",")...)
+		for ports := range strings.SplitSeq(strings.ReplaceAll(w[2], ":", "-"), ",") {
+			f.Open = append(f.Open, Opening{w[1], ports, from})
+		}
 	}
 }
 
@@ -54,12 +63,18 @@ func (f Firewall) Zone(from netip.Addr, link string) string {
 	return zone
 }
 
-// Closes reports whether a zone has no rule that opens a TCP port to all.
-func (f Firewall) Closes(zone string, port uint16) bool {
-	return zone != "" && !slices.ContainsFunc(f.Open[zone], func(ports string) bool {
-		first, last, _ := strings.Cut(ports, "-")
-		from, _ := strconv.Atoi(first)
-		to, _ := strconv.Atoi(cmp.Or(last, first))
-		return ports == "any" || from <= int(port) && int(port) <= to
-	})
+// Closes reports whether a zone has no rule that opens a TCP port to an address. limited means that a rule for that very
+// port opens it to others.
+func (f Firewall) Closes(zone string, port uint16, from netip.Addr) (closes, limited bool) {
+	for _, o := range f.Open {
+		first, last, _ := strings.Cut(o.Ports, "-")
+		low, _ := strconv.Atoi(first)
+		high, _ := strconv.Atoi(cmp.Or(last, first))
+		named := low <= int(port) && int(port) <= high
+		if o.Zone == zone && (named || o.Ports == "any") && o.From.Contains(from) {
+			return false, false
+		}
+		limited = limited || o.Zone == zone && named
+	}
+	return zone != "", limited
 }

@@ -1,14 +1,16 @@
 # features prints whether each of $modules is there: loaded, built in, or on the disk. Where none of that can be seen,
 # as in a container, it is not known.
 features() {
-  dir=$root/lib/modules/$(uname -r) absent=unknown listed=
+  dir=$root/lib/modules/$(uname -r) absent=unknown listed='' loadable=
   if [ -r "$dir/modules.dep" ] && [ -r "$dir/modules.builtin" ]; then
     absent=no
-    listed=$(grep -hE "^[^:]*/($(echo "$modules" | tr ' ' '|'))\\.ko" "$dir/modules.builtin" "$dir/modules.dep")
+    names="^[^:]*/($(echo "$modules" | tr ' ' '|'))\\.ko"
+    loadable=$(grep -oE "$names" "$dir/modules.dep") listed=$loadable$(grep -oE "$names" "$dir/modules.builtin")
   elif grep -qs . "$root/proc/modules" && [ ! -e "$root/run/systemd/container" ]; then
     absent=removed
   fi
   for m in $modules; do
+    case $loadable in *"/$m.ko"*) blocked "$m" ;; esac # also if it is loaded: it would be gone after the next boot
     if [ -d "$root/sys/module/$m" ] || case $m in
       overlay) grep -qw overlay "$root/proc/filesystems" ;;
       nf_conntrack) [ -e "$root/proc/sys/net/netfilter/nf_conntrack_max" ] ;;
@@ -16,7 +18,7 @@ features() {
       esac
     then echo "$m=yes"; continue; fi
     case $listed in
-    *"/$m.ko"*) echo "$m=yes"; blocked "$m" ;;
+    *"/$m.ko"*) echo "$m=yes" ;;
     *) if [ "$m $absent" = 'overlay unknown' ]; then echo "$m=no"; else echo "$m=$absent"; fi ;;
     esac
   done

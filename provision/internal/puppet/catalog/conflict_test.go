@@ -139,6 +139,7 @@ func TestFirewallModule(t *testing.T) {
 		fmt.Sprintf(chain, "FORWARD:filter:IPv4", `,"ignore":["docker","-j cali-"]`): 1,
 		fmt.Sprintf(chain, "FORWARD:filter:IPv4", `,"ignore":["cali[-:]","KUBE-"]`):  0,
 		fmt.Sprintf(chain, "INPUT:filter:IPv4", `,"ignore_foreign":true`):            0,
+		fmt.Sprintf(chain, "INPUT:filter:IPv4", `,"ignore":["cali"]`):                1,
 		fmt.Sprintf(chain, "INPUT:filter:IPv6", ""):                                  0,
 		fmt.Sprintf(chain, "SITE:filter:IPv4", ""):                                   0,
 	} {

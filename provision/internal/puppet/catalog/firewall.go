@@ -17,7 +17,7 @@ func (r Resource) firewall(c Claims) []Conflict {
 		return nil
 	}
 	conflict := func(why, fix string) []Conflict {
-		return []Conflict{{What: "Calico's firewall rules", Resource: r, Why: why, Fix: fix + "; then let the agent run once"}}
+		return []Conflict{{What: "the cluster's firewall rules", Resource: r, Why: why, Fix: fix + "; then let the agent run once"}}
 	}
 	switch name, all := strings.ToLower(r.named("name")), strings.EqualFold(r.Type, "resources"); {
 	case all && name == "firewall":
@@ -31,7 +31,7 @@ func (r Resource) firewall(c Claims) []Conflict {
 	return nil
 }
 
-// purgesOurs reports whether a firewallchain that purges meets a rule of Calico's.
+// purgesOurs reports whether a firewallchain that purges meets a rule of Calico's or the kubelet's.
 func (r Resource) purgesOurs() bool {
 	chain, rest, _ := strings.Cut(r.named("name"), ":")
 	table, protocol, _ := strings.Cut(rest, ":")
@@ -45,8 +45,11 @@ func (r Resource) purgesOurs() bool {
 	// The patterns are held against rules as iptables-save prints them.
 	start := "-A " + chain + ` -m comment --comment "cali:0123456789abcdef" `
 	rules := []string{start + "-j cali-" + chain}
-	if chain == "FORWARD" {
+	switch {
+	case chain == "FORWARD":
 		rules = append(rules, start+"-m mark --mark 0x10000/0x10000 -j ACCEPT")
+	case table == "filter":
+		rules = append(rules, "-A "+chain+" -j KUBE-FIREWALL")
 	}
 	for pattern := range strings.SplitSeq(r.parameters["ignore"], "\n") {
 		spares, err := regexp.Compile(pattern)
