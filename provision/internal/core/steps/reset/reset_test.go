@@ -202,6 +202,8 @@ systemctl() { [ "$1" != is-active ] || { echo "${state-inactive}"; return 3; }; 
 processes() { :; }
 network() { :; }
 unnetwork() { :; }
+unseen() { :; }
+cgroups() { :; }
 wipe || echo FAILED
 `
 	const tell = `
