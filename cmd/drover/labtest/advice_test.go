@@ -3,6 +3,7 @@ package labtest
 import (
 	"strings"
 	"testing"
+	"fmt"
 )
 
 // atBoot defines a shell function that runs a command now and at each boot: at_boot UNIT COMMAND.
@@ -54,23 +55,26 @@ func (c *cluster) puppetPurges(t *testing.T) {
 	c.ssh(t, host, "apt-get install -y --no-install-recommends puppet-module-puppetlabs-firewall")
 	// It returns the rules that are left, and leaves the catalog where an agent does.
 	purge := func(manifest string) string {
-		return c.ssh(t, host, `set -e; iptables -F; iptables -X; iptables -N cali-FORWARD
+		return c.ssh(t, host, `set -e; iptables -P FORWARD ACCEPT; iptables -F; iptables -X; iptables -N cali-FORWARD
 iptables -A cali-FORWARD -m comment --comment cali:vjrMJCRpqwy5oRoX -j RETURN
 iptables -A FORWARD -m comment --comment cali:wUHhoiAYhphO9Mso -j cali-FORWARD
 iptables -A FORWARD -s 192.0.2.7 -j ACCEPT
 puppet apply --catalog_cache_terminus=json --write-catalog-summary -e `+quote(manifest)+` >&2; iptables -S`)
 	}
-	if left := purge("resources { 'firewall': purge => true }"); strings.Contains(left, "cali:") {
-		t.Fatalf("the module purges nothing: %s", left)
-	}
-	found := c.findings(t, "FAIL")
-	if len(found) != 1 || found[0].ID != "puppet-managed" {
-		t.Fatalf("%+v", found)
-	}
-	if left := purge(found[0].command(t)); strings.Count(left, "cali:") != 2 || strings.Contains(left, "192.0.2.7") {
-		t.Errorf("after the advice: %s", left)
-	}
-	if left := c.findings(t, "FAIL"); len(left) > 0 {
-		t.Errorf("after the advice: %+v", left)
+	const chain = "firewallchain { 'FORWARD:filter:IPv4': purge => true, %s }"
+	for manifest, mended := range map[string]string{"resources { 'firewall': purge => true }": "%s", fmt.Sprintf(chain, ""): chain} {
+		if left := purge(manifest); strings.Contains(left, "-j cali-FORWARD") {
+			t.Fatalf("%s purges nothing: %s", manifest, left)
+		}
+		found := c.findings(t, "FAIL")
+		if len(found) != 1 || found[0].ID != "puppet-managed" {
+			t.Fatalf("%s: %+v", manifest, found)
+		}
+		if left := purge(fmt.Sprintf(mended, found[0].command(t))); strings.Count(left, "cali:") != 2 || strings.Contains(left, "192.0.2.7") {
+			t.Errorf("after the advice: %s", left)
+		}
+		if left := c.findings(t, "FAIL"); len(left) > 0 {
+			t.Errorf("after the advice: %+v", left)
+		}
 	}
 }
