@@ -19,7 +19,7 @@ import (
 )
 
 // optionalPrograms are called only where a script has found them, or their failure is provided for.
-const optionalPrograms = "firewall-cmd iptables-legacy iptables-legacy-restore iptables-legacy-save nmcli openssl ping script setpriv sudo"
+const optionalPrograms = "firewall-cmd iptables-legacy iptables-legacy-restore iptables-legacy-save nmcli ping script setpriv sudo"
 
 // onBigIPs are called only there.
 const onBigIPs = "bash imish"

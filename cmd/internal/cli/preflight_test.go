@@ -22,7 +22,7 @@ func surveyed(ahead time.Duration, swap int) host.Result {
 	for _, part := range [][2]string{
 		{"begin", now}, {"os", "ID=debian\nVERSION_ID=12\n"},
 		{"machine", fmt.Sprintf("kernel=6.1\narch=x86_64\nhostname=m\ncpus=4\nmemory-kib=8000000\nswap-kib=%d\nlogin=root\n", swap)},
-		{"resolv", "nameserver 10.0.0.53\n"}, {"commands", "ip sysctl nft haproxy conntrack tar gzip modprobe dbus-daemon ipset iptables curl update-ca-trust systemctl apt-get\n"}, {"cgroup", "cgroup2fs\n"},
+		{"resolv", "nameserver 10.0.0.53\n"}, {"commands", "ip sysctl nft haproxy conntrack openssl tar gzip modprobe dbus-daemon ipset iptables curl update-ca-trust systemctl apt-get\n"}, {"cgroup", "cgroup2fs\n"},
 		{"sudo", ""}, {"resolves", ""}, {"listeners", ""}, {"disks", ""}, {"readonly", ""}, {"lacks", ""}, {"features", ""},
 		{"ours", ""}, {"units", ""}, {"left", ""}, {"drove", ""}, {"authorities", ""}, {"finish", now}, {"end", ""},
 	} {

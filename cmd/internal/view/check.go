@@ -136,8 +136,11 @@ func rank(c plan.Change) int {
 	return 3
 }
 
-// shortened cuts text after maxReasonLength runes. A fix at its end is cut apart from the rest, so that it is shown.
+// shortened cuts text after maxReasonLength runes. A fix stays whole: half a command is worse than none.
 func shortened(text string) string {
+	if strings.HasPrefix(strings.TrimSpace(text), diag.FixLabel) {
+		return text
+	}
 	message, _, _ := diag.FixInline.Cut(text)
-	return listing.Cut(message, maxReasonLength) + listing.Cut(text[len(message):], maxReasonLength)
+	return listing.Cut(message, maxReasonLength) + text[len(message):]
 }

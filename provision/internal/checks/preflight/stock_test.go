@@ -35,6 +35,8 @@ func stockRows() map[string]row {
 			"FAIL package-missing n1: it lacks the package ca-certificates (there is no command update-ca-certificates): downloads over HTTPS are verified with it"),
 		"a member without ipset": with(func(w *world) { w.member("n1") }, node(func(f *facts) { f.Commands["ipset"] = false },
 			"WARN package-missing n1: it lacks the package ipset (there is no command ipset): drover removes Calico's address sets with it")),
+		"no openssl": node(func(f *facts) { f.Commands["openssl"] = false },
+			"WARN package-missing n1: it lacks the package openssl (there is no command openssl): a master signs drover's certificate with it, so that the CA's key stays there"),
 		"a stripped system": node(func(f *facts) { f.MissingBase = []string{"find"} }, "FAIL package-missing n1: its base system lacks what drover calls: find"),
 		"RHEL 8": node(func(f *facts) { f.Glibc, f.Kernel = "2.28", "4.18.0" },
 			"FAIL glibc-old n1: it has glibc 2.28, and the releases of containerd need 2.34",

@@ -25,7 +25,7 @@ type Need int
 const (
 	Always   Need = iota
 	ToJoin        // a host that has joined without it goes on serving, so its lack holds up no repair
-	Optional      // only for troubleshooting
+	Optional      // the cluster runs without it
 )
 
 // IPTables is the package without which drover cannot delete Calico's rules.
@@ -59,6 +59,7 @@ func Of(c *inventory.Cluster) []Package {
 	if !a.RegistryHTTP || downloads && !strings.HasPrefix(a.Mirror, "http://") {
 		need = append(need, Package{Name: "ca-certificates", Command: "update-ca-certificates", Or: "update-ca-trust", Need: ToJoin, Why: "downloads over HTTPS are verified with it"})
 	}
+	need = append(need, Package{Name: "openssl", Command: "openssl", Need: Optional, Why: "a master signs drover's certificate with it, so that the CA's key stays there"})
 	// Since 1.32, kube-proxy no longer needs the conntrack program.
 	return append(need, Package{Name: "conntrack", RPM: "conntrack-tools", Command: "conntrack", Why: "nothing else shows the connections that kube-proxy has translated", Need: Optional})
 }
