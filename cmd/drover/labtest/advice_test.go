@@ -59,6 +59,7 @@ func (c *cluster) puppetPurges(t *testing.T) {
 iptables -A cali-FORWARD -m comment --comment cali:vjrMJCRpqwy5oRoX -j RETURN
 iptables -A FORWARD -m comment --comment cali:wUHhoiAYhphO9Mso -j cali-FORWARD
 iptables -A FORWARD -s 192.0.2.7 -j ACCEPT
+rm -rf "$(puppet config print client_datadir)/catalog" # or it would be applied again
 puppet apply --catalog_cache_terminus=json --write-catalog-summary -e `+quote(manifest)+` >&2; iptables -S`)
 	}
 	const chain = "firewallchain { 'FORWARD:filter:IPv4': purge => true, %s }"

@@ -137,7 +137,7 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 	c.apply(t)
 	c.inSync(t)
 	if d := cmp.Diff(before, c.podRestarts(t)); d != "" {
-		t.Errorf("a pod was started again:\n%s", d)
+		t.Errorf("a pod was started again:\n%s\n%s", d, c.kubectl(t, "events", "-n", "kube-system", "--types=Warning"))
 	}
 	c.newService(t, "after")
 }
