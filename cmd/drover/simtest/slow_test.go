@@ -16,8 +16,6 @@ func TestASlowNode(t *testing.T) {
 	f.Host("kube-node-1").Machine.Inject(hosttest.Fault{Do: hosttest.Hang})
 	says(t, said(t, f, 69, "apply", "--auto-approve"), "kube-node-1: slow while", "raise timeout_factor",
 		"Left out, and not known to match: kube-node-1.")
-	f.Host("kube-node-1").Machine.Inject(hosttest.Fault{Do: hosttest.Hang})
-	says(t, said(t, f, 1, "node", "remove", "kube-node-1", "--unreachable", "--auto-approve"), "kube-node-1 is slow, not gone")
 
 	rewrite(t, f, "  masters ", "  timeout_factor = 2\n  masters ")
 	says(t, said(t, f, 0, "plan"), "nothing to do.")

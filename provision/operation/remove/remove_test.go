@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/operation"
@@ -51,6 +53,18 @@ func TestChecks(t *testing.T) {
 		got := newRemoving(operation.Input{}, planner{Options: Options{WithoutRoom: without}}).p.Checks
 		if want := []operation.Check{operation.Capacity{WithoutRoom: without}, operation.Preflight{}}; !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
+
+// A node whose heartbeats have stopped may still run its pods, if it has just let drover log in.
+func TestSlowNodeIsNotGone(t *testing.T) {
+	for _, slow := range []bool{false, true} {
+		r := newRemoving(operation.Input{Unreachable: map[string]error{}}, planner{})
+		r.p.Leaving = []removal.Node{{Machine: cluster.Machine{Name: "n1"}}}
+		r.gone["n1"] = &host.UnreachableError{Host: "n1", Err: errors.New("timed out"), Slow: slow}
+		if refused, _ := r.unreachable(); (len(refused) == 1 && strings.Contains(refused[0].Summary, "n1 is slow, not gone")) != slow {
+			t.Errorf("slow %t: %v", slow, refused)
 		}
 	}
 }
