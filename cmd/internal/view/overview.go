@@ -59,7 +59,7 @@ func shared(changes []plan.Change) []*part {
 		if c.Action == plan.Look {
 			continue
 		}
-		t := entry{action: c.Action, details: detailsText(c.Details)}
+		t := entry{action: c.Action, details: detailsText(c)}
 		t.kind, t.name, _ = strings.Cut(c.ID.What(), ":")
 		if c.Action != plan.Create {
 			t.reason = withoutDigests(c.Reason)

@@ -61,10 +61,14 @@ func removalsLast(pending []plan.Change, render func(*strings.Builder, []plan.Ch
 	return strings.TrimPrefix(b.String(), "\n")
 }
 
-// detailsText returns the lines to append to the line of a change: the diff of a file, and what the change
-// disrupts.
-func detailsText(d *plan.Details) string {
+// detailsText returns the lines to append to the line of a change: the diff of a file, what the change
+// disrupts, and where a reset really deletes.
+func detailsText(c plan.Change) string {
 	const indent = "\n      "
+	if places := c.Before[placeKey]; places != "" {
+		return indent + strings.ReplaceAll(places, "\n", indent)
+	}
+	d := c.Details
 	if d == nil {
 		return ""
 	}
@@ -135,7 +139,7 @@ func lines(changes []plan.Change, hosts map[string]bool, hideDigests bool) []str
 		if hideDigests {
 			l.reason = withoutDigests(l.reason)
 		}
-		l.reason += detailsText(c.Details)
+		l.reason += detailsText(c)
 		n := len(out)
 		if hosts[name] && len(hosts) > maxUngroupedHosts { // the resource is named after a host
 			if len(same[l]) > 0 {

@@ -18,10 +18,13 @@ var traces = []struct{ kind, noun string }{
 	{"container", "pod"}, {"mount", "mount"}, {"network", "network trace"}, {"note", "note"}, {"lock", "run trace"},
 }
 
+// placeKey has, in the state of a host's reset, a line for each directory that is a link or a mount.
+const placeKey = "place"
+
 // Reset prints what `drover reset` would remove: a row for each host, BIG-IP and etcd member. It prints nothing if
 // no host was reachable. "bare" in the output means that there is nothing to remove.
 func (v View) Reset(p plan.Plan) error {
-	var rows, kept, others []string
+	var rows, kept, places, others []string
 	nodes := map[string]bool{} // names of the Node objects that the plan deletes
 	for _, c := range p.Changes {
 		if name, isNode := strings.CutPrefix(c.ID.What(), "node:"); isNode && c.Action != plan.NoOp {
@@ -35,6 +38,9 @@ func (v View) Reset(p plan.Plan) error {
 			// The reset of a host. Before counts drover's items on it by kind; Content lists the directories that
 			// stay.
 			rows = append(rows, "  "+name+"\t"+traceWords(c.Before, nodes[name]))
+			for place := range strings.Lines(c.Before[placeKey]) {
+				places = append(places, name+":"+strings.TrimSpace(place))
+			}
 			for dir := range strings.Lines(c.Content) {
 				kept = append(kept, name+":"+strings.TrimSpace(dir))
 			}
@@ -60,6 +66,9 @@ func (v View) Reset(p plan.Plan) error {
 	}
 	var b strings.Builder
 	table(&b, slices.Concat([]string{fmt.Sprintf("drover made this for the cluster %q, and a reset removes it:", p.Cluster)}, rows, others))
+	if len(places) > 0 {
+		fmt.Fprintf(&b, "\nfrom these links and mounts only the cluster's own files go:\n  %s\n", strings.Join(places, "\n  "))
+	}
 	if len(kept) > 0 {
 		fmt.Fprintf(&b, "\nkept, unless --with-backups is given:\n  %s\n", strings.Join(kept, "\n  "))
 	}

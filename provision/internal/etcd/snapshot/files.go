@@ -3,8 +3,10 @@ package snapshot
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"regexp"
@@ -14,23 +16,45 @@ import (
 // This file has the rules for a Timer's files. Those of a drover run follow the same, in functions.sh and prune.sh:
 // a master may have no binary of drover.
 
-// place writes a file with mode 0600 under the name draft, and renames it after check has accepted it.
-func place(ctx context.Context, from io.Reader, draft, to string, check func(draft string) error) error {
-	out, err := os.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+// openOwn opens the subdirectory name of a directory that others may write to, and makes it if it is missing. It refuses
+// a link, also one that appears meanwhile.
+func openOwn(dir, name string) (*os.Root, error) {
+	own := path.Join(dir, name)
+	if err := os.Mkdir(own, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
+		return nil, err
+	}
+	root, err := os.OpenRoot(own)
+	if err != nil {
+		return nil, err
+	}
+	opened, err := root.Stat(".")
+	named, lstatErr := os.Lstat(own)
+	if err = cmp.Or(err, lstatErr); err == nil && !os.SameFile(opened, named) {
+		err = fmt.Errorf("%s is a link, which drover does not follow there: remove it", own)
+	}
+	if err != nil {
+		return nil, errors.Join(err, root.Close())
+	}
+	return root, nil
+}
+
+// place writes a file with mode 0600 under the name draft, and renames it after check has accepted its path.
+func place(ctx context.Context, from io.Reader, dir *os.Root, draft, to string, check func(draft string) error) error {
+	out, err := dir.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(draft)
+	defer dir.Remove(draft)
 	if _, err = io.Copy(out, until(ctx, from)); err == nil {
 		err = out.Sync()
 	}
 	if err := cmp.Or(err, out.Close()); err != nil {
 		return fmt.Errorf("saving it: %w", err)
 	}
-	if err := check(draft); err != nil {
+	if err := check(path.Join(dir.Name(), draft)); err != nil {
 		return err
 	}
-	return os.Rename(draft, to)
+	return dir.Rename(draft, to)
 }
 
 // until returns a reader that fails once ctx has ended.
@@ -77,11 +101,14 @@ func needKiB(dir, like, what string, need func(size, total int64) int64) error {
 // takenName matches the name of a snapshot or a backup. It captures the day and the suffix.
 var takenName = regexp.MustCompile(`^etcd-(\d{8})T\d{6}\.\d{3}Z(\.db|\.tar\.age)$`)
 
+// namePattern matches the name of a snapshot or a backup without its suffix, for path.Match.
+const namePattern = "etcd-????????T??????.???Z"
+
 // prune deletes the files in dir that are not kept after the file name has arrived there. Kept are that one, whatever
 // time its name tells; the newest ones; and the first of each of the last days that have any. Snapshots and backups are
 // counted apart, and files of other names are left alone. What cannot be deleted is tried again the next time.
-func prune(dir, name string) {
-	entries, err := os.ReadDir(dir) // sorted by name, and so by time
+func prune(dir *os.Root, name string) {
+	entries, err := fs.ReadDir(dir.FS(), ".") // sorted by name, and so by time
 	arrived := takenName.FindStringSubmatch(name)
 	if err != nil || arrived == nil {
 		return
@@ -103,7 +130,7 @@ func prune(dir, name string) {
 	firsts = firsts[max(0, len(firsts)-KeepDays):]
 	for _, old := range others[:max(0, len(others)-(Keep-1))] {
 		if !slices.Contains(firsts, old) {
-			_ = os.Remove(path.Join(dir, old))
+			_ = dir.Remove(old)
 		}
 	}
 }

@@ -101,12 +101,17 @@ func (j job) take(ctx context.Context) (t Taken, err error) {
 		return t, fmt.Errorf("etcd did not send it: %w", err)
 	}
 	defer sent.Close()
-	err = place(ctx, sent, path.Join(dir, draft+name), j.File, func(draft string) (err error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return t, err
+	}
+	defer root.Close()
+	err = place(ctx, sent, root, draft+name, name, func(draft string) (err error) {
 		t, err = verify(ctx, draft, least)
 		return err
 	})
 	if err == nil && j.Prunes {
-		prune(dir, name)
+		prune(root, name)
 	}
 	return t, err
 }
@@ -118,7 +123,7 @@ func (j job) pack(ctx context.Context) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	removeMatching(dir, ".etcd-*", "") // of a program that was killed
+	removeMatching(dir, "."+namePattern+".*", "") // of a program that was killed
 	if err := j.roomBesideEtcd(dir, j.File, "a backup that leaves etcd some takes"); err != nil {
 		return err
 	}
@@ -126,7 +131,7 @@ func (j job) pack(ctx context.Context) error {
 		return stderrOr(err)
 	}
 	if j.Prunes {
-		removeMatching(dir, "etcd-*"+BackupSuffix, path.Base(to))
+		removeMatching(dir, namePattern+BackupSuffix, path.Base(to))
 	}
 	return nil
 }
@@ -138,14 +143,17 @@ func (j job) copy(ctx context.Context) error {
 		return fmt.Errorf("%s is no directory: create it on every master", j.Directory)
 	}
 	dir, name := path.Join(j.Directory, j.Cluster), path.Base(j.File)
-	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
+	root, err := openOwn(j.Directory, j.Cluster)
+	if err != nil {
 		return err
 	}
-	// Masters may share the directory, so each has its own unfinished file.
-	draft, to := path.Join(dir, ".copy-of-"+j.Writer), path.Join(dir, name)
-	_ = os.Remove(draft) // if it stays, place fails
-	if same, _ := equal(ctx, to, j.File); same {
-		return nil
+	defer root.Close()
+	draft := ".copy-of-" + j.Writer // masters may share the directory
+	_ = root.Remove(draft)          // if it stays, place fails
+	if info, err := root.Lstat(name); err == nil && info.Mode().IsRegular() {
+		if same, _ := equal(ctx, path.Join(dir, name), j.File); same {
+			return nil
+		}
 	}
 	needs := room
 	if onOneDisk(dir, j.Database, j.File, "/") {
@@ -159,9 +167,9 @@ func (j job) copy(ctx context.Context) error {
 		return err
 	}
 	defer from.Close()
-	err = place(ctx, from, draft, to, func(draft string) error { return verifyCopy(ctx, draft, j.File) })
+	err = place(ctx, from, root, draft, name, func(draft string) error { return verifyCopy(ctx, draft, j.File) })
 	if err == nil && j.Prunes {
-		prune(dir, name)
+		prune(root, name)
 	}
 	return err
 }

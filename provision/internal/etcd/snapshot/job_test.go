@@ -3,6 +3,7 @@ package snapshot
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -47,7 +48,12 @@ func TestTimerPrunesAsARunDoes(t *testing.T) {
 			write(t, filepath.Join(byTimer.dir, name), nil)
 			write(t, filepath.Join(byRun.dir, name), nil)
 		}
-		prune(byTimer.dir, arrived)
+		root, err := os.OpenRoot(byTimer.dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		prune(root, arrived)
+		root.Close()
 		header := host.Header("test", [][2]string{{"dir", byRun.dir}, {"name", arrived}, {"keep", byRun.keep()}, {"days", strconv.Itoa(KeepDays)}}...)
 		if _, err := local.Host("m1").Run(t.Context(), host.Script{Text: header + pruneScript + "prune"}.Cmd()); err != nil {
 			t.Fatal(err)
@@ -84,6 +90,25 @@ func TestCopyIsVerified(t *testing.T) {
 	}
 	if j.Spare = 100; j.copy(t.Context()) != nil {
 		t.Error("a copy that is there needs room")
+	}
+}
+
+// Others may write to the operator's directory.
+func TestCopyFollowsNoLink(t *testing.T) {
+	name := noon.Format(nameLayout)
+	for _, link := range []string{"c", "c/.copy-of-m1", "c/" + name} {
+		j := job{File: filepath.Join(t.TempDir(), name), Directory: t.TempDir(), Cluster: "c", Writer: "m1"}
+		write(t, j.File, withDigest([]byte("data")))
+		elsewhere, at := layout{dir: t.TempDir()}, filepath.Join(j.Directory, link)
+		to := map[string]string{"c": elsewhere.dir, "c/.copy-of-m1": elsewhere.dir + "/file", "c/" + name: j.File}[link]
+		if err := errors.Join(os.MkdirAll(filepath.Dir(at), 0o700), os.Symlink(to, at)); err != nil {
+			t.Fatal(err)
+		}
+		err := j.copy(t.Context())
+		info, _ := os.Lstat(filepath.Join(j.Directory, "c", name))
+		if copied := info != nil && info.Mode().IsRegular(); (err == nil) != (link != "c") || copied != (err == nil) || len(elsewhere.held(t)) > 0 {
+			t.Errorf("with the link %s: %v; copied: %t; elsewhere: %v", link, err, copied, elsewhere.held(t))
+		}
 	}
 }
 

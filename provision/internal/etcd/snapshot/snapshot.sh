@@ -8,9 +8,9 @@ ctl() {
 revision() { sed -n 's/.*"revision":\([0-9][0-9]*\).*/\1/p'; }
 
 [ -d "$dir" ] || { (umask 022; mkdir -p -- "${dir%/*}") && mkdir -p -- "$dir"; } || exit 74
-rm -f -- "$dir"/.etcd-* # of runs that were killed
+rm -f -- "$dir"/.etcd-????????T??????.???Z.* # of runs that were killed
 tmp=$dir/.$name
-trap 'rm -f -- "$dir"/.etcd-*' EXIT
+trap 'rm -f -- "$dir"/.etcd-????????T??????.???Z.*' EXIT
 trap 'exit 74' HUP INT TERM PIPE
 
 # Whoever is cut off from the others still hands out what it knows, which may be old.

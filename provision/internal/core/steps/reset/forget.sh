@@ -1,5 +1,6 @@
-# Removes all directories but the first, and that if it is empty then.
+# Erases all directories but the first, and removes that if it is empty then.
 top=$1; shift
-rm -rf -- "$@" || exit
+for d; do erase "$d"; done
+[ -z "$(there "$@" | left)" ] || exit 1
 rmdir -- "$top" 2>/dev/null
 exit 0

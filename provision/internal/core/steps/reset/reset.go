@@ -26,6 +26,8 @@ import (
 var (
 	//go:embed reset.sh
 	functions host.Code
+	//go:embed erase.sh
+	eraseScript host.Code
 	//go:embed look.sh
 	lookScript host.Code
 	//go:embed wipe.sh
@@ -98,17 +100,24 @@ func Of(name string, rs []resource.Resource, c *inventory.Cluster) Host {
 
 // Trace is something that drover left on a host.
 type Trace struct {
-	Kind string // "unit", "file", "component", "data", "mount", "network", "note", "lock", "container"
+	Kind string // "unit", "file", "component", "data", "mount", "network", "note", "lock", "container", or Place
 	Name string
 }
 
+// Place is the kind of a sentence that says where a directory really is that the operator has placed.
+const Place = "place"
+
 func (t Trace) String() string { return t.Kind + " " + t.Name }
 
-// State returns the number of traces by kind as a plan state, or nil if there are none.
+// State returns the number of traces by kind as a plan state, or nil if there are none. Of Place it has the
+// sentences, one on a line.
 func State(traces []Trace) plan.State {
 	count := map[string]int{}
+	var places []string
 	for _, t := range traces {
-		count[t.Kind]++
+		if count[t.Kind]++; t.Kind == Place {
+			places = append(places, t.Name)
+		}
 	}
 	var state plan.State
 	for kind, n := range count {
@@ -116,6 +125,9 @@ func State(traces []Trace) plan.State {
 			state = plan.State{}
 		}
 		state[kind] = strconv.Itoa(n)
+	}
+	if places != nil {
+		state[Place] = strings.Join(places, "\n")
 	}
 	return state
 }
@@ -172,7 +184,7 @@ func (h Host) Wipe(ctx context.Context, w host.Writer) (unseen []string, _ error
 // Forget removes drover's bookkeeping from a host: the cluster lock, its fencing counter (the epoch) and the
 // run history. Call it after Wipe.
 func Forget(ctx context.Context, c lock.Conn) error {
-	res, err := c.RunUnfenced(ctx, host.Shell("drover-forget", forgetScript, membership.Dir, lock.Dir, lock.EpochDir, history.Dir))
+	res, err := c.RunUnfenced(ctx, host.Shell("drover-forget", eraseScript+forgetScript, membership.Dir, lock.Dir, lock.EpochDir, history.Dir))
 	if err == nil && res.Exit != 0 {
 		err = fmt.Errorf("%s: removing the fleet's lock: %w", c.Name(), res.Err())
 	}
@@ -197,7 +209,7 @@ func (h Host) script(name string, end host.Code) host.Code {
 	return host.Header(name, [][2]string{
 		{"marker", marker}, {"with_backups", host.Flag(h.WithBackups)}, {"units", strings.Join(h.Units, " ")},
 		{"files", strings.Join(h.Files, "\n")}, {"dirs", strings.Join(h.dirs(), "\n")}, {"cidrs", strings.Join(networks, " ")},
-	}...) + interference.OursScript() + interference.ChainsScript() + functions + end
+	}...) + interference.OursScript() + interference.ChainsScript() + eraseScript + functions + end
 }
 
 // systemDirs lists system directories, which are never removed.

@@ -10,30 +10,8 @@ has() { case " $mine " in *" $1 "*) return 0 ;; esac; return 1; }
 whose() {
   [ -n "$mine" ] || [ -e "$note" ] || [ -e "$started" ] || [ -n "$(components)" ] ||
     [ -e /etc/sysctl.d/99-zz-drover.conf ] || [ -e /etc/drover/etcd-join.env ] ||
-    { [ -n "$with_backups" ] && [ -n "$(backups)" ]; }
+    { [ -n "$with_backups" ] && [ -n "$(backups | left)" ]; }
 }
-
-# there PATH…: those of them that exist. A directory that somebody has linked or mounted there
-# stays, and is nothing of ours once it is empty.
-there() {
-  for p; do
-    if { [ -e "$p" ] || [ -L "$p" ]; } && ! { [ -d "$p" ] && [ -z "$(ls -A -- "$p")" ] && placed "$p"; }; then echo "$p"; fi
-  done
-}
-
-# named DIR: how the kernel names a directory, which may be a link to another disk, in its list
-# of mounts.
-named() { at=$(readlink -f -- "$1") && printf '%s\n' "$at" | sed 's/\\/\\134/g; s/ /\\040/g; s/	/\\011/g'; }
-
-# below DIR: what is mounted within it, the innermost first, by the kernel's names. It fails where
-# that cannot be told.
-below() {
-  dir=$(named "$1") || return
-  while read -r _ at _; do case $at in "$dir"/*) printf '%s\n' "$at" ;; esac; done </proc/self/mounts | sort -r
-}
-
-# placed PATH: it is a directory that is a link, or where something is mounted.
-placed() { [ -d "$1" ] && { [ -L "$1" ] || cut -d' ' -f2 /proc/self/mounts | grep -qxF -e "$(named "$1")"; }; }
 
 # backups: what is kept when all else goes.
 backups() {
@@ -54,7 +32,8 @@ plugins() {
 data() {
   if has kubelet.service; then
     there /etc/kubernetes/kubelet.conf /etc/kubernetes/bootstrap-kubelet.conf \
-      /var/lib/kubelet/*_state /var/lib/kubelet/checkpoints /var/lib/kubelet/device-plugins \
+      /var/lib/kubelet/*_manager_state /var/lib/kubelet/*_pods_state \
+      /var/lib/kubelet/graceful_node_shutdown_state /var/lib/kubelet/dra_health_state /var/lib/kubelet/checkpoints /var/lib/kubelet/device-plugins \
       /var/lib/kubelet/image_manager /var/lib/kubelet/pki /var/lib/kubelet/plugins \
       /var/lib/kubelet/plugins_registry /var/lib/kubelet/pod-resources /var/lib/kubelet/pods \
       /var/lib/kubelet/pods-api /var/log/containers /var/log/pods \
@@ -76,8 +55,15 @@ data() {
 
 # mounts: what our programs have mounted, by the kernel's names.
 mounts() {
-  if has kubelet.service; then below /var/lib/kubelet/pods; below /var/lib/kubelet/plugins; below /run/calico; fi
-  if has containerd.service; then below /run/containerd; below /var/lib/containerd/tmpmounts; below /run/netns | grep /cni-; fi
+  if has kubelet.service; then within /var/lib/kubelet/pods /var/lib/kubelet/plugins /run/calico; fi
+  if has containerd.service; then within /run/containerd/io.containerd.* /var/lib/containerd/tmpmounts; below /run/netns | grep /cni-; fi
+}
+within() { for d; do parts "$d"; done | while read -r part; do case $part in */) ;; *) [ -L "$part" ] || below "$part" ;; esac; done; }
+
+# nearby: the parents and parts of the data that an operator may have placed.
+nearby() {
+  there /var/lib/containerd /var/lib/drover /var/lib/etcd /var/lib/etcd/member/wal /var/lib/kubelet
+  if [ -n "$with_backups" ]; then there /var/log/kubernetes /var/lib/drover/etcd-snapshots/backup; fi
 }
 
 shims() { find /proc -mindepth 2 -maxdepth 2 -name exe -lname '/opt/drover/containerd/*/containerd-shim*' 2>/dev/null | cut -d/ -f3; }
@@ -135,14 +121,15 @@ traces() {
   # shellcheck disable=SC2086
   if whose; then there $files | sed 's/^/file /'; fi
   components | sed 's/^/component /'
-  data | sed 's/^/data /'
+  data | left | sed 's/^/data /'
+  if whose; then { nearby; data; } | where | sed 's/^/place /'; fi
   mounts | sed 's/^/mount /'
   network | sed 's/^/network /'
   cgroups | sed 's/^/data /'
   there "$note" "$started" | sed 's/^/note /'
-  there "${note%/*}/lock" "${note%/*}/epoch" "${note%/*}/history" | sed 's/^/lock /'
+  there "${note%/*}/lock" "${note%/*}/epoch" "${note%/*}/history" | left | sed 's/^/lock /'
   shims | sed 's/^/container /'
-  if [ -z "$with_backups" ]; then backups | sed 's/^/kept /'; fi
+  if [ -z "$with_backups" ]; then backups | left | sed 's/^/kept /'; fi
 }
 
 fail() { echo "$1" >&2; failed=1; }
@@ -187,21 +174,6 @@ unnetwork() {
   ipset list -n 2>/dev/null | grep '^cali' | while read -r s; do ipset destroy "$s"; done
 }
 
-# erase PATH: it goes, with all that is in it. While something is mounted there, which may be a
-# user's, nothing does.
-erase() {
-  if ! in=$(below "$1"); then
-    fail "nothing in $1 is deleted, because what is mounted there cannot be told"
-  elif [ -n "$in" ]; then
-    # shellcheck disable=SC2086,SC2116
-    fail "nothing in $1 is deleted, because something is still mounted there: $(echo $in)"
-  elif placed "$1"; then
-    find "$1/" -xdev -mindepth 1 -delete
-  else
-    rm -rf --one-file-system -- "$1"
-  fi
-}
-
 wipe() {
   failed=
   if ! whose; then return 0; fi
@@ -212,7 +184,7 @@ wipe() {
   data | while read -r p; do erase "$p"; done
   case $(cgroups) in *.slice*) systemctl stop kubepods.slice 2>/dev/null ;; esac
   for g in $(cgroups); do find "$g" -depth -type d -delete; done
-  left=$(data; mounts; network; processes; cgroups)
+  left=$(data | left; mounts; network; processes; cgroups)
   # shellcheck disable=SC2086,SC2116
   if [ -n "$left" ]; then fail "could not be removed: $(echo $left)"; return 1; fi
 

@@ -153,7 +153,7 @@ func TestWithoutEvidence(t *testing.T) {
 
 // What cannot be removed keeps the evidence: the next run must find it.
 func TestFailureKeepsTheEvidence(t *testing.T) {
-	const script = "whose() { return 0; }\nstop() { :; }\ndata() { echo /no/such/thing; }\nmounts() { :; }\nnetwork() { :; }\nprocesses() { :; }\n" +
+	const script = "whose() { return 0; }\nstop() { :; }\ndata() { echo /no/such/thing; }\nleft() { cat; }\nmounts() { :; }\nnetwork() { :; }\nprocesses() { :; }\n" +
 		"components() { echo GONE; }\nsystemctl() { echo GONE; }\nrm() { case \"$*\" in *--one-file-system*) ;; *) echo GONE ;; esac; }\n" +
 		"wipe || echo failed"
 	if out := run(t, "", script); !strings.Contains(out, "could not be removed: /no/such/thing") || !strings.Contains(out, "failed") || strings.Contains(out, "GONE") {
@@ -188,10 +188,10 @@ disk=/var/disk
 mkdir -p /etc/systemd/system /var/lib/drover/started /var/lib/drover/etcd-snapshots "$disk/users files" $disk/ours
 echo precious >"$disk/users files/one"
 touch /var/lib/drover/started/kubelet.service.drover /var/lib/drover/started/containerd.service.drover /var/lib/drover/started/etcd.service.drover
-touch /var/lib/drover/etcd-snapshots/etcd-1.db
+touch /var/lib/drover/etcd-snapshots/etcd-20260102T030405.000Z.db
 `
 	const use = `
-for d in pods/1/volumes/local "pods/1/volumes/a b" plugins/csi/staged; do
+for d in pods/POD/volumes/local "pods/POD/volumes/a b" plugins/kubernetes.io/staged; do
 	mkdir -p "/var/lib/kubelet/$d"
 	mount --bind "$disk/users files" "/var/lib/kubelet/$d"
 done
@@ -220,27 +220,27 @@ member
 cpu_manager_state
 plugins
 pods
-etcd-1.db
+etcd-20260102T030405.000Z.db
 `
 	for name, c := range map[string]struct {
 		layout      string
 		withBackups bool
 		want        string
 	}{
-		"directories":  {layout: "mkdir -p /var/lib/kubelet", want: "precious\netcd-1.db\n"},
-		"a link":       {layout: "links=/var/lib/kubelet; ln -s $disk/ours /var/lib/kubelet", want: "precious\n/var/disk/ours\netcd-1.db\n"},
-		"a bind mount": {layout: "mkdir -p /var/lib/kubelet; mount --bind $disk/ours /var/lib/kubelet", want: "precious\netcd-1.db\n"},
+		"directories":  {layout: "mkdir -p /var/lib/kubelet", want: "precious\netcd-20260102T030405.000Z.db\n"},
+		"a link":       {layout: "links=/var/lib/kubelet; ln -s $disk/ours /var/lib/kubelet", want: "precious\n/var/disk/ours\netcd-20260102T030405.000Z.db\n"},
+		"a bind mount": {layout: "mkdir -p /var/lib/kubelet; mount --bind $disk/ours /var/lib/kubelet", want: "precious\netcd-20260102T030405.000Z.db\n"},
 		// Another case of the same kind: a part of it is on the other disk.
-		"a part that is a link":  {layout: "mkdir -p /var/lib/kubelet; links=/var/lib/kubelet/pods; ln -s $disk/ours $links", want: "precious\npods\n/var/disk/ours\netcd-1.db\n"},
-		"a part that is a mount": {layout: "mkdir -p /var/lib/etcd/member; mount --bind $disk/ours /var/lib/etcd/member", want: "precious\nmember\netcd-1.db\n"},
-		"a mount that stays": {layout: "umount() { return 1; }; mkdir -p /var/lib/kubelet", want: `nothing in /var/lib/kubelet/plugins is deleted, because something is still mounted there: /var/lib/kubelet/plugins/csi/staged
-nothing in /var/lib/kubelet/pods is deleted, because something is still mounted there: /var/lib/kubelet/pods/1/volumes/local /var/lib/kubelet/pods/1/volumes/a b
-could not be removed: /var/lib/kubelet/plugins /var/lib/kubelet/pods /var/lib/kubelet/pods/1/volumes/local /var/lib/kubelet/pods/1/volumes/a b /var/lib/kubelet/plugins/csi/staged
+		"a part that is a link":  {layout: "mkdir -p /var/lib/kubelet; links=/var/lib/kubelet/pods; ln -s $disk/ours $links", want: "precious\npods\n/var/disk/ours\netcd-20260102T030405.000Z.db\n"},
+		"a part that is a mount": {layout: "mkdir -p /var/lib/etcd/member; mount --bind $disk/ours /var/lib/etcd/member", want: "precious\nmember\netcd-20260102T030405.000Z.db\n"},
+		"a mount that stays": {layout: "umount() { return 1; }; mkdir -p /var/lib/kubelet", want: `nothing in /var/lib/kubelet/plugins is deleted, because something is still mounted there: /var/lib/kubelet/plugins/kubernetes.io/staged
+nothing in /var/lib/kubelet/pods is deleted, because something is still mounted there: /var/lib/kubelet/pods/POD/volumes/local /var/lib/kubelet/pods/POD/volumes/a b
+could not be removed: /var/lib/kubelet/plugins /var/lib/kubelet/pods /var/lib/kubelet/pods/POD/volumes/local /var/lib/kubelet/pods/POD/volumes/a b /var/lib/kubelet/plugins/kubernetes.io/staged
 FAILED
 precious
 plugins
 pods
-etcd-1.db
+etcd-20260102T030405.000Z.db
 `},
 		"a mount that cannot be told": {layout: "readlink() { return 1; }; mkdir -p /var/lib/kubelet /var/lib/etcd/member", want: `nothing in /var/lib/kubelet/cpu_manager_state is deleted, because what is mounted there cannot be told
 nothing in /var/lib/kubelet/plugins is deleted, because what is mounted there cannot be told
@@ -260,8 +260,8 @@ FAILED
 		t.Run(name, func(t *testing.T) {
 			h := Host{Units: []string{"containerd.service", "etcd.service", "kubelet.service"}, WithBackups: c.withBackups}
 			cmd := exec.Command("unshare", "--mount", "--propagation", "private", "sh", "-s")
-			cmd.Stdin = strings.NewReader(machine + c.layout + "\n" + string(h.script("test", use+tell)))
-			if out, err := cmd.CombinedOutput(); err != nil || string(out) != c.want {
+			cmd.Stdin = strings.NewReader(machine + c.layout + "\n" + strings.ReplaceAll(string(h.script("test", use+tell)), "POD", pod))
+			if out, err := cmd.CombinedOutput(); err != nil || string(out) != strings.ReplaceAll(c.want, "POD", pod) {
 				t.Errorf("%v\n%s", err, out)
 			}
 		})
@@ -289,7 +289,7 @@ func TestForgetScript(t *testing.T) {
 		if err := errors.Join(os.MkdirAll(top+"/lock", 0o700), os.MkdirAll(top+"/"+other, 0o700)); err != nil {
 			t.Fatal(err)
 		}
-		res, err := hosttest.Local{}.Probe(t.Context(), host.Shell("drover-forget", forgetScript, top, top+"/lock", top+"/history"))
+		res, err := hosttest.Local{}.Probe(t.Context(), host.Shell("drover-forget", eraseScript+forgetScript, top, top+"/lock", top+"/history"))
 		if left, gone := os.ReadDir(top); err != nil || res.Exit != 0 || (gone == nil) != stays || len(left) > 1 {
 			t.Errorf("with %s: %v, %v; left: %v, %v", other, err, res.Err(), left, gone)
 		}
