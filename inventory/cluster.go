@@ -46,14 +46,15 @@ type Cluster struct {
 	CoreDNS           CoreDNS    `json:"coredns"`
 	Calico            Calico     `json:"calico"`
 
-	Capacity    Capacity  `json:"capacity"`
-	Preflight   Preflight `json:"preflight"`
-	Packages    Packages  `json:"packages"`
-	PuppetDB    PuppetDB  `json:"puppetdb,omitzero"`
-	Puppet      Puppet    `json:"puppet"`
-	BigIPs      []BigIP   `json:"bigips"`
-	KubeMasters []Host    `json:"kube_masters"`
-	KubeNodes   []Host    `json:"kube_nodes"`
+	Capacity    Capacity    `json:"capacity"`
+	Preflight   Preflight   `json:"preflight"`
+	Protections Protections `json:"protections,omitzero"`
+	Packages    Packages    `json:"packages"`
+	PuppetDB    PuppetDB    `json:"puppetdb,omitzero"`
+	Puppet      Puppet      `json:"puppet"`
+	BigIPs      []BigIP     `json:"bigips"`
+	KubeMasters []Host      `json:"kube_masters"`
+	KubeNodes   []Host      `json:"kube_nodes"`
 
 	sources sources       // the lines of the inventory files; see Quote
 	assumed diag.Problems // see Assumed

@@ -52,6 +52,7 @@ const (
 	CodeFlag               = "inventory-flag"
 	CodeModelled           = "inventory-modelled"        // a setting or flag that has its own attribute
 	CodeRelied             = "inventory-relied"          // a flag that drover sets and relies on
+	CodeProtection         = "inventory-protection"      // a setting that weakens the cluster, and is not waived
 	CodeRetiredSetting     = "inventory-retired-setting" // a flag that only an earlier version of the program has
 	CodeUnknownSetting     = "inventory-unknown-setting" // a flag or field that the program does not have
 	CodeUnused             = "inventory-unused"          // an attribute that has no effect in its block

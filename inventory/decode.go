@@ -48,6 +48,8 @@ func (d *decoder) blocks(f *block) {
 			decodeCalico(b, &c.Calico)
 		case capacitySpec.kind:
 			decodeCapacity(b, &c.Capacity)
+		case protectionsSpec.kind:
+			decodeProtections(b, &c.Protections)
 		case preflightSpec.kind:
 			decodePreflight(b, &c.Preflight)
 		case packagesSpec.kind:

@@ -18,7 +18,7 @@ var rootSpec = blockSpec{blocks: []blockSpec{
 	etcdSpec, runcSpec, cniSpec, pauseSpec,
 	containerdSpec, kubeletSpec, kubeProxySpec,
 	apiServerSpec, controllerManagerSpec, schedulerSpec,
-	corednsSpec, calicoSpec, bigipSpec, capacitySpec, preflightSpec, packagesSpec,
+	corednsSpec, calicoSpec, bigipSpec, capacitySpec, preflightSpec, protectionsSpec, packagesSpec,
 	puppetSpec, puppetdbSpec, hostSpec(RoleMaster), hostSpec(RoleNode),
 }}
 
@@ -223,6 +223,15 @@ var waiveSpec = blockSpec{
 		{name: "reason", example: `"a proxy that ends before the cluster begins"`, required: true,
 			help: "Why you accept it. It is shown with the finding."},
 	},
+}
+
+var protectionsSpec = blockSpec{
+	kind: "protections", help: "Settings that weaken the cluster, and that you accept. [protections](protections.md) has more.",
+	blocks: []blockSpec{{
+		kind: "waive", named: true, label: "audit-policy-file", several: true,
+		help:  "Accepts the flag of this name, and the same setting in the kubelet's `config`, whatever its value.",
+		attrs: []attrSpec{{name: "reason", example: `"the auditors' policy logs more than drover's"`, required: true, help: "Why you accept it."}},
+	}},
 }
 
 var packagesSpec = blockSpec{

@@ -14,7 +14,7 @@ func configAttr(example, help, restarts string) attrSpec {
 // same name.
 func extraArgsAttr(program string) attrSpec {
 	return attrSpec{name: "extra_args", example: `{ v = 2 }`, unset: "none", restarts: program,
-		help: "Flags of " + program + ", without their dashes. Flags that drover relies on are refused."}
+		help: "Flags of " + program + ", without their dashes. Flags that drover relies on are refused, and so are those that weaken a [protection](protections.md)."}
 }
 
 // componentSpec returns the block of a component with a version attribute, followed by the attributes in more.

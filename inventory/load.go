@@ -66,7 +66,8 @@ func (d *decoder) load(o Options, files []file) (*Cluster, diag.Problems) {
 	}
 	if len(files) > 0 {
 		d.checkSettings(d.cluster) // flags and configuration for etcd and Kubernetes
-		d.fill(d.cluster)          // defaults that depend on other values
+		d.checkProtections(d.cluster)
+		d.fill(d.cluster) // defaults that depend on other values
 		validator{d}.validate()
 	}
 	d.dropRepeated() // the same problem in several elements of a for_each

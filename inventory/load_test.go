@@ -247,7 +247,7 @@ func TestRequired(t *testing.T) {
 	walk(rootSpec)
 	want := []string{
 		"bigip.peer_address", "services.partition", "services.user", "services.password", "services.addresses", "services.ca",
-		"workload.replicas", "workload.cpu", "workload.memory", "waive.reason", "waive.expires", "waive.reason",
+		"workload.replicas", "workload.cpu", "workload.memory", "waive.reason", "waive.expires", "waive.reason", "waive.reason",
 		"puppetdb.url",
 		"kube_master.address", "kube_node.address",
 	}

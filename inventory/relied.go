@@ -20,6 +20,7 @@ var reservedFlags = map[string]map[string]string{
 	"apiserver": {
 		"service-cluster-ip-range": "write " + clusterSpec.mustAttr("service_cidr").sample() + " in the cluster block",
 		"secure-port":              "leave it at 6443; the load balancer in api { endpoint } can listen on another port",
+		"anonymous-auth":           "remove it: anonymous requests reach only the health endpoints, which load balancers ask",
 		"bind-address":             "", "advertise-address": "",
 		"etcd-servers": "", "etcd-prefix": "", "etcd-cafile": "", "etcd-certfile": "", "etcd-keyfile": "",
 		"tls-cert-file": "add a certificate for other names with tls-sni-cert-key", "tls-private-key-file": "add a certificate for other names with tls-sni-cert-key",

@@ -2,6 +2,7 @@ package manifests
 
 import (
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -61,8 +62,21 @@ func (c Controller) Files() ([]File, error) {
 	}
 	return collect(func() (File, error) {
 		text, err := render(ControllerUnit, unit{Args: flags})
-		return File{UnitDir + "/" + ControllerUnit, 0o644, text, Restart}, err
+		return File{ControllerUnitPath, 0o644, text, Restart}, err
 	})
+}
+
+// ControllerUnitPath is the unit file of the controller.
+const ControllerUnitPath = UnitDir + "/" + ControllerUnit
+
+// BackupRecipients returns those of a rendered unit.
+func BackupRecipients(unit string) (keys []string) {
+	for _, m := range flagLine.FindAllStringSubmatch(unit, -1) {
+		if m[1] == "backup-recipient" {
+			keys = append(keys, strings.NewReplacer("%%", "%", "$$", "$", `\\`, `\`, `\"`, `"`, `\t`, "\t").Replace(m[2]))
+		}
+	}
+	return keys
 }
 
 // Objects returns the roles and bindings of ControllerUser.

@@ -42,10 +42,29 @@ type Service struct {
 // args are a program's command-line flags, named without the leading dashes.
 type args map[string]string
 
-// with returns a copy of a with the flags in extra added. Those take precedence.
+// with returns a copy of a with the flags in extra added. Those take precedence, but are added to drover's
+// admission plugins and feature gates.
 func (a args) with(extra map[string]string) args {
 	all := maps.Clone(a)
 	maps.Copy(all, extra)
+	for _, list := range []string{"enable-admission-plugins", "feature-gates"} {
+		if a[list] == "" {
+			continue
+		}
+		// A plugin must not be both enabled and disabled.
+		named := strings.FieldsFunc(extra[list]+","+extra["disable-admission-plugins"], func(r rune) bool { return strings.ContainsRune(",= ", r) })
+		ours := slices.DeleteFunc(strings.Split(a[list], ","), func(entry string) bool {
+			name, _, _ := strings.Cut(entry, "=")
+			return slices.Contains(named, name)
+		})
+		all[list] = strings.Trim(strings.Join(ours, ",")+","+extra[list], ",")
+	}
+	if all["authorization-config"] != "" { // the API server takes only one of the two
+		delete(all, "authorization-mode")
+	}
+	if all["tls-min-version"] == "TLS1.3" { // etcd then refuses a list of ciphers
+		delete(all, "cipher-suites")
+	}
 	return all
 }
 

@@ -42,9 +42,10 @@ func (r Result) RequireCluster() error {
 }
 
 // Scope returns the files to read on every host to identify its cluster. They include the trust bundle with its
-// checksum file (the seal), and the lock files, which later show whether another drover run has intervened.
+// checksum file (the seal), and the lock files, which later show whether another drover run has intervened. The
+// controller's unit has the recipients of backups, which a new master must get too.
 func Scope() probe.Scope {
-	s := probe.Scope{Trees: []string{lock.Dir}, Paths: []string{membership.Path, RecoveryPath, trust.Seal().Path, manifests.EtcdJoinPath, etcdWAL}}
+	s := probe.Scope{Trees: []string{lock.Dir}, Paths: []string{membership.Path, RecoveryPath, trust.Seal().Path, manifests.EtcdJoinPath, etcdWAL, manifests.ControllerUnitPath}}
 	for _, f := range trust.Files() {
 		s.Paths = append(s.Paths, f.Path)
 	}

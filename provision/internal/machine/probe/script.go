@@ -55,7 +55,9 @@ const (
 const addressFlag = "--node-ip="
 
 // textNames returns the name patterns of the files whose content files.sh prints.
-func textNames() []string { return []string{"*.crt", "*.drover", "haproxy.cfg", "drover.json"} }
+func textNames() []string {
+	return []string{"*.crt", "*.drover", "haproxy.cfg", "drover.json", manifests.ControllerUnit}
+}
 
 // Script returns the shell script of the probe. Its output has sections, which start with a line
 // with the marker and a name. The last section shows that the output is complete. The script uses
