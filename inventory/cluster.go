@@ -28,6 +28,8 @@ type Cluster struct {
 	Artifacts   Artifacts    `json:"artifacts"`
 	// CertificateLifetime is how long new certificates on the hosts last, except those of the CAs.
 	CertificateLifetime Seconds `json:"certificate_lifetime_seconds"`
+	// CAFingerprint is that of the cluster's CA, in the form of ParseFingerprint, or "". It tells whose a backup is.
+	CAFingerprint string `json:"ca_fingerprint,omitempty"`
 	// ExposeMetrics makes drover's controller serve its metrics on all addresses of the masters, not only on loopback.
 	ExposeMetrics bool `json:"expose_metrics"`
 	// TimeoutFactor multiplies the time limits of a run, for slow machines.

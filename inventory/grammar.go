@@ -57,6 +57,8 @@ var clusterSpec = blockSpec{
 			help: "The IPv4 network that services get their addresses from. It must not overlap the hosts' network."},
 		{name: "certificate_lifetime", example: `"2160h"`, restarts: "drover-controller, kube-controller-manager",
 			help: "How long new certificates on the hosts last, from 12 minutes to a year. The CAs last ten years."},
+		{name: "ca_fingerprint", example: `"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`, unset: "none",
+			help: "The fingerprint of the cluster's CA, as `drover backup` prints it. It proves whose a backup is when no host is left to ask."},
 		{name: "expose_metrics", example: `true`, restarts: "drover-controller",
 			help: "Whether other hosts and pods can read the metrics of drover's controller, on port 10271 of the masters. It is plain HTTP, without a login."},
 		{name: "timeout_factor", example: `4`,

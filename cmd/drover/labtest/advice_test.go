@@ -1,9 +1,9 @@
 package labtest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
-	"fmt"
 )
 
 // atBoot defines a shell function that runs a command now and at each boot: at_boot UNIT COMMAND.

@@ -42,7 +42,7 @@ func (c *cluster) verifyBackup(t *testing.T, file, identity string) map[string]i
 			Kinds          map[string]int
 		}
 	}
-	r := drover(t, "/nonexistent", "backup", "verify", file, "--identity", identity, "-o", "json")
+	r := drover(t, "", "backup", "verify", file, "--identity", identity, "-o", "json")
 	if err := json.Unmarshal([]byte(r.Stdout), &b); err != nil || r.Code != 0 {
 		t.Fatalf("%v: %s", err, r)
 	}
@@ -70,8 +70,17 @@ func TestBackup(t *testing.T) {
 		t.Errorf("the cluster has %d Secrets, and the backup %v", secrets, kinds)
 	}
 	r = c.drover(t, "backup", "verify", files[0], "--identity", identity)
-	if t.Log(r.Stdout); !strings.Contains(r.Stdout, fmt.Sprintf("%d of %[1]d can be read", secrets)) {
+	if t.Log(r.Stdout); !strings.Contains(r.Stdout, fmt.Sprintf("%d of %[1]d can be read", secrets)) || !strings.Contains(r.Stdout, "its CA is trusted by") {
 		t.Error(r)
+	}
+	if r := drover(t, "", "backup", "verify", files[0], "--identity", identity); r.Code != 0 || !strings.Contains(r.Stdout, "NOT CHECKED") {
+		t.Errorf("without an inventory: %s", r)
+	}
+	ca := c.ssh(t, "kube-master-1", "openssl x509 -in /etc/kubernetes/pki/ca.crt -noout -fingerprint -sha256 | cut -d= -f2")
+	for fingerprint, code := range map[string]int{ca: 0, strings.Repeat("0", 64): 1} {
+		if r := drover(t, "", "backup", "verify", files[0], "--identity", identity, "--ca-fingerprint", fingerprint); r.Code != code {
+			t.Errorf("with %s: %s", fingerprint, r)
+		}
 	}
 
 	_, stranger := operatorKey(t)

@@ -2,6 +2,7 @@ package labtest
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,7 +21,10 @@ func TestBackupFromBeforeARotation(t *testing.T) {
 	c.kubectl(t, "create", "secret", "generic", "kept", "--from-literal=word=early")
 	recipient, key := operatorKey(t)
 	file := filepath.Join(t.TempDir(), "backup")
-	c.drive(t, "backup", "--out", file, "--recipient", recipient)
+	ca := regexp.MustCompile(`(?m)^CA +(\S+)`).FindStringSubmatch(c.drover(t, "backup", "--out", file, "--recipient", recipient).Stdout)
+	if ca == nil {
+		t.Fatal("backup names no CA")
+	}
 	c.kubectl(t, "delete", "secret", "kept")
 	c.rotate(t, "has ended", "encryption", "--now")
 	c.rotate(t, "has ended", "ca", "--now", "--force") // which evicts the pod: the backup has it
@@ -32,8 +36,11 @@ func TestBackupFromBeforeARotation(t *testing.T) {
 	c.Must(t, "power", "kill", "kube-master-3")
 	c.ssh(t, survivor, "systemctl stop etcd")
 
+	restore := []string{"etcd", "recover", "--lost", "kube-master-2", "kube-master-3", "--survivor", survivor, "--from", file, "--identity", key}
+	c.refuses(t, "its CA is not trusted by", append(restore, "--confirm", c.Name)...)
+	c.refuses(t, "the cluster gets the keys of the backup again", append(restore, "--ca-fingerprint", ca[1])...) // not confirmed
 	c.follow(t, operator{
-		fills: map[string]string{"FILE": file, "KEY": key},
+		fills: map[string]string{"FILE": file + " --ca-fingerprint " + ca[1], "KEY": key},
 		chooses: func(_ string, commands []string) []string {
 			if i := slices.IndexFunc(commands, func(c string) bool { return strings.Contains(c, "--from") }); i >= 0 {
 				return commands[i : i+1]

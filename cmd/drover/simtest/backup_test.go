@@ -53,3 +53,19 @@ func TestBackup(t *testing.T) {
 		t.Errorf("the snapshot or the CA's key is not among its %d entries", len(entries))
 	}
 }
+
+// A forged backup can have the name of the cluster, but not its CA.
+func TestBackupOfAnotherCA(t *testing.T) {
+	t.Parallel()
+	key, err := age.GenerateX25519Identity()
+	file, identity := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "key")
+	if err != nil || os.WriteFile(identity, []byte(key.String()), 0o600) != nil {
+		t.Fatal("no key: ", err)
+	}
+	ours, theirs := settled(t, fleettest.Config{Masters: 1, Nodes: 1}), fleettest.New(t, drover, fleettest.Config{Masters: 1})
+	apply(t, theirs)
+	says(t, said(t, theirs, 0, "backup", "--out", file, "--recipient", key.Recipient().String()), `write ca_fingerprint = "sha256:`)
+	says(t, said(t, ours, 1, "backup", "verify", file, "--identity", identity), "may be forged: its CA is not trusted by kube-master-1, kube-node-1")
+	rewrite(t, ours, "  masters ", "  ca_fingerprint = \""+strings.Repeat("0", 64)+"\"\n  masters ")
+	says(t, said(t, ours, 0, "plan"), "ca_fingerprint is not that of the cluster's CA")
+}

@@ -62,6 +62,9 @@ quorum; it may be full. A decrypted backup gives full control of the cluster.`,
 				return err
 			}
 			a.view.Unreachable("could not be asked", b.Unreachable)
+			if b.CA != cluster.CAFingerprint {
+				a.view.Note(fmt.Sprintf("write ca_fingerprint = %q into the inventory's cluster block: it proves whose a backup is when no host is left", b.CA))
+			}
 			return a.view.Backup(b, format)
 		},
 	}
@@ -102,6 +105,7 @@ func readRecipients(files []string) (all []string, err error) {
 func backupVerifyCommand(a *app) *cobra.Command {
 	var format view.Format
 	var identities []string
+	var of backup.Origin
 	c := &cobra.Command{
 		Use:   "verify FILE --identity KEYFILE",
 		Short: "Restore a backup in a scratch directory, and say what is in it",
@@ -110,15 +114,24 @@ together. It unpacks etcd's database into a private directory below $TMPDIR or
 /var/tmp, checks its structure, reads every object and decrypts every Secret. Then it
 removes the directory. The cluster's keys stay in memory.
 
-It needs no cluster and no inventory. Exit code 1: the file is damaged, is not for
-this key, or has Secrets that its keys do not decrypt.`,
+With --ca-fingerprint, or an inventory from -i or DROVER_INVENTORY, it checks that the
+backup is the cluster's, as a restore does. Otherwise it needs no cluster. Exit code 1:
+the file is damaged, is not for this key, may be forged, or has Secrets that its keys
+do not decrypt.`,
 		Example: "  drover backup verify prod1.tar.age --identity ~/.ssh/id_ed25519",
 		Args:    args(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, given []string) error {
 			if len(identities) == 0 {
 				return usageError("a backup is encrypted: name the file of your private key with --identity")
 			}
-			b, err := backup.Verify(c.Context(), given[0], identities, a.identityPassphrase(c.Context()))
+			if of.CAFingerprint == "" && (len(a.inventory) > 0 || os.Getenv("DROVER_INVENTORY") != "") {
+				cluster, err := a.load()
+				if err != nil {
+					return err
+				}
+				of.Cluster, of.Options = cluster, a.runOptions(nil).Options
+			}
+			b, err := backup.Verify(c.Context(), given[0], identities, a.identityPassphrase(c.Context()), of)
 			if err != nil {
 				return err
 			}
@@ -133,8 +146,16 @@ this key, or has Secrets that its keys do not decrypt.`,
 		},
 	}
 	c.Flags().StringArrayVar(&identities, "identity", nil, "`file` with your private key of age or SSH (repeatable)")
+	caFingerprintFlag(c, &of.CAFingerprint)
 	outputFlag(c, &format)
 	return c
+}
+
+func caFingerprintFlag(c *cobra.Command, to *string) {
+	c.Flags().Func("ca-fingerprint", "the `fingerprint` of the backup's CA, as drover backup printed it; it counts instead of the hosts", func(text string) (err error) {
+		*to, err = inventory.ParseFingerprint(text)
+		return err
+	})
 }
 
 // identityPassphrase returns the prompt for the passphrase of a key that decrypts a backup, or nil if none may be shown.

@@ -47,6 +47,8 @@ stops a lost master that has come back.`,
 				return usageError("name the masters that are gone with --lost or, if none is left, a backup with --from; if members differ, the one to keep with --survivor")
 			case from == "" && len(identities) > 0:
 				return usageError("--identity is the key of a backup: name that with --from")
+			case from == "" && o.CAFingerprint != "":
+				return usageError("--ca-fingerprint is that of a backup: name that with --from")
 			}
 			if o.Lost = unique(append(o.Lost, more...)); slices.Contains(o.Lost, o.Survivor) {
 				return usageError("%s cannot be both lost and the survivor", o.Survivor)
@@ -72,6 +74,7 @@ stops a lost master that has come back.`,
 	c.Flags().StringSliceVar(&o.Lost, "lost", nil, "the `names` of the masters that are gone for good")
 	c.Flags().StringVar(&from, "from", "", "restore this `file`, which drover backup has made")
 	c.Flags().StringArrayVar(&identities, "identity", nil, "the `file` of a private key (age or SSH) that decrypts the backup")
+	caFingerprintFlag(c, &o.CAFingerprint)
 	c.Flags().StringVar(&o.Survivor, "survivor", "", "the `master` that becomes the cluster, if drover cannot tell")
 	c.Flags().BoolVar(&o.PoweredOff, "powered-off", false, "proceed if connections to a lost master are refused, as by a firewall, or cannot be tried")
 	c.Flags().StringVar(&confirm, "confirm", "", "the cluster's `name`, given here instead of when asked for")

@@ -24,6 +24,7 @@ func (v View) Backup(b backup.File, format Format) error {
 	s := b.Snapshot
 	row("backup", "%s", b.Path)
 	row("cluster", "%s, UID %s", b.Cluster, b.UID)
+	row("CA", "%s", b.CA)
 	row("taken", "%s on %s", b.Taken.Format(time.RFC3339), s.Host)
 	row("snapshot", "revision %d, %s, sha256 %s", s.Revision, listing.Bytes(s.Size), s.SHA256)
 	if s.Doubt != "" {
@@ -33,6 +34,7 @@ func (v View) Backup(b backup.File, format Format) error {
 	if c == nil {
 		return v.Line(text.String() + "`drover backup verify` shows that your private key opens it.")
 	}
+	row("origin", "%s", cmp.Or(b.Origin, "NOT CHECKED: anyone can encrypt a file for you. Give the inventory with -i, or --ca-fingerprint"))
 	row("versions", "kubelets %s; etcd's storage %s; drover %s", tally(c.Kubelets), cmp.Or(s.Version, "unknown"), b.Drover)
 	row("masters", "%s", strings.Join(c.Masters, ", "))
 	row("nodes", "%d: %s", len(c.Nodes), listing.Short(c.Nodes, 8))

@@ -2,6 +2,7 @@ package pki
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -121,6 +122,9 @@ func ParseAuthority(certPEM, keyPEM []byte) (Authority, error) {
 	}
 	return a, nil
 }
+
+// Fingerprint returns "sha256:" and the digest of a certificate, in hexadecimal digits.
+func Fingerprint(c *x509.Certificate) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(c.Raw)) }
 
 // ParseCertificate parses the first certificate of a PEM file. In the file of a server, this is its
 // own certificate.

@@ -135,6 +135,7 @@ func (a *assessor) checkHosts(renderable func(Result) error) (err error) {
 		return err
 	}
 	a.keepRecipients()
+	a.warnOfFingerprint()
 	a.CannotPlan = renderable(a.Result)
 	// Refuse changes that drover cannot make to the hosts, such as that of an immutable setting.
 	if err := a.refuse(identity.Refused(a.Cluster, a.State.Probes)); err != nil {

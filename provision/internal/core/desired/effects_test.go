@@ -23,6 +23,7 @@ import (
 var others = map[string]string{
 	"cluster.kubernetes":                `"1.37.1"`,
 	"cluster.certificate_lifetime":      `"12m"`,
+	"cluster.ca_fingerprint":            `"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`,
 	"cluster.expose_metrics":            `true`,
 	"cluster.timeout_factor":            `4`,
 	"cluster.api.endpoint":              `"k8s.example.net:6443"`,

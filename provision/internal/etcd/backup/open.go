@@ -84,6 +84,7 @@ func (f *File) verify(ctx context.Context, plain io.Reader) error {
 	if uid := f.Keys.UID(); uid != f.Manifest.UID {
 		return fmt.Errorf("its keys are those of cluster %s, not of %s", uid, f.Manifest.UID)
 	}
+	f.Manifest.CA = f.Keys.Fingerprint()
 	// age notices a missing end only when it is read.
 	_, err = io.Copy(io.Discard, io.MultiReader(snapshot.Verified(ctx, archive, f.Manifest.Snapshot), plain))
 	return err

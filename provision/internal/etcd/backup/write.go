@@ -28,9 +28,11 @@ const (
 
 // Manifest describes a backup.
 type Manifest struct {
-	Format   int            `json:"format"`
-	Cluster  string         `json:"cluster"`
-	UID      string         `json:"uid"`
+	Format  int    `json:"format"`
+	Cluster string `json:"cluster"`
+	UID     string `json:"uid"`
+	// CA is the fingerprint of the cluster's CA. Open takes it from the key in the backup, whatever the manifest claims.
+	CA       string         `json:"ca_fingerprint"`
 	Taken    time.Time      `json:"taken"`
 	Drover   string         `json:"drover,omitempty"` // the version that wrote it
 	Snapshot snapshot.Taken `json:"snapshot"`
@@ -38,7 +40,7 @@ type Manifest struct {
 
 // NewManifest describes a backup of a snapshot that was taken at a time, by a version of drover.
 func NewManifest(cluster string, keys *trust.Bundle, s snapshot.Taken, taken time.Time, drover string) Manifest {
-	return Manifest{Format: format, Cluster: cluster, UID: keys.UID(), Taken: taken.UTC(), Drover: drover, Snapshot: s}
+	return Manifest{Format: format, Cluster: cluster, UID: keys.UID(), CA: keys.Fingerprint(), Taken: taken.UTC(), Drover: drover, Snapshot: s}
 }
 
 // Backup is what is written to a file.

@@ -187,3 +187,6 @@ func (b *Bundle) Format(f fmt.State, _ rune) { fmt.Fprint(f, b.String()) }
 
 // MarshalText returns the placeholder.
 func (b *Bundle) MarshalText() ([]byte, error) { return []byte(b.String()), nil }
+
+// Fingerprint returns that of the cluster's CA which signs.
+func (b *Bundle) Fingerprint() string { return pki.Fingerprint(b.Authority(pki.ClusterCA).Cert) }

@@ -46,6 +46,8 @@ type File struct {
 	SchemaVersion int    `json:"schema_version"`
 	Path          string `json:"file"`
 	archive.Manifest
+	// Origin says what proves that it is the cluster's. It is empty if that was not checked.
+	Origin string `json:"origin,omitempty"`
 	// Contents is only set by Verify.
 	Contents *archive.Contents `json:"contents,omitempty"`
 	// Unreachable has the error of each master that could not be asked.

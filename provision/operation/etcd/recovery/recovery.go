@@ -33,6 +33,8 @@ type Operation struct {
 	Survivor string
 	// From is the backup to restore. Without one, the survivor's own data are used.
 	From *Backup
+	// CAFingerprint is the operator's word on which CA the backup has, or "". See identity.BackupOrigin.
+	CAFingerprint string
 	// PoweredOff is the operator's word that the lost masters do not run, where only a firewall may be answering.
 	PoweredOff bool
 	// Began is when the command was given.
@@ -69,6 +71,9 @@ func (o Operation) command() string {
 	}
 	if o.From != nil {
 		words = append(words, o.From.flags)
+	}
+	if o.CAFingerprint != "" {
+		words = append(words, "--ca-fingerprint", o.CAFingerprint)
 	}
 	if o.Survivor != "" {
 		words = append(words, "--survivor", o.Survivor)

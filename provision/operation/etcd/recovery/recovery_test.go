@@ -29,7 +29,7 @@ import (
 // world returns what is read of a cluster with a node, and a master m1, m2… for each letter: "d" has etcd's data and
 // answers without a leader, "s" has them and has stopped, "e" is empty, and "-" is gone. Later masters have more of the log.
 func world(o Operation, masters string) (*planner, operation.Input) {
-	c, s := &inventory.Cluster{Name: "prod"}, &observed.State{UID: "u", Probes: map[string]probe.Snapshot{}}
+	c, s := &inventory.Cluster{Name: "prod", CAFingerprint: "sha256:ca"}, &observed.State{UID: "u", Probes: map[string]probe.Snapshot{}}
 	c.Etcd.Version = "3.6.16"
 	p, r, unreachable := &planner{Operation: o, listed: c}, &s.Etcd.Recovery, map[string]error{}
 	member := func() probe.Snapshot { return probe.Snapshot{Texts: map[string]string{membership.Path: "uid=u\n"}} }
@@ -64,7 +64,7 @@ func world(o Operation, masters string) (*planner, operation.Input) {
 
 // from returns the restore of a backup that a version of etcd has made.
 func from(cluster, version string) Operation {
-	file := &backup.File{Manifest: backup.Manifest{Cluster: cluster, UID: "u"}, Keys: &trust.Bundle{}}
+	file := &backup.File{Manifest: backup.Manifest{Cluster: cluster, UID: "u", CA: "sha256:ca"}, Keys: &trust.Bundle{}}
 	file.Manifest.Snapshot.SHA256, file.Manifest.Snapshot.Version = "digest", version
 	return Operation{From: &Backup{file: file, flags: "--from b --identity k"}}
 }
@@ -100,6 +100,7 @@ func TestRefusals(t *testing.T) {
 			s.Etcd.Recovery.Latest = identity.Recovery{Number: 1, Survivor: "m2", From: "digest", Unfinished: true}
 		}, "`drover etcd recover --from b --identity k --survivor m2` goes on"},
 		{from("test", "3.6.0"), "eee", nil, `the backup is of the cluster "test"`},
+		{from("prod", "3.6.0"), "eee", func(p *planner, _ *observed.State) { p.From.file.Manifest.CA = "sha256:other" }, "the backup may be forged"},
 		{from("prod", "3.7.0"), "eee", nil, "made by etcd 3.7, and m1 would run etcd 3.6.16"},
 		{from("prod", "3.4.0"), "eee", nil, "made by etcd 3.4"},
 		{from("prod", "3.5.0"), "eee", func(_ *planner, s *observed.State) { // the minor version before is accepted, as in an upgrade

@@ -170,6 +170,9 @@ func (r *recovering) checkBackup() error {
 			fmt.Sprintf("use a backup that etcd %s has made; for masters that are installed anew, write a version of %s into the inventory's etcd block",
 				versions.Minor(runs), versions.Minor(stored)))
 	}
+	if _, err := identity.BackupOrigin(r.in.Cluster, state.Probes, file.Manifest.CA, r.CAFingerprint); err != nil {
+		return err
+	}
 	ours := identity.HasNote(state.Probes[r.survivor.Name]) || r.seen.Latest.Unfinished && r.seen.Latest.Survivor == r.survivor.Name
 	if key := r.From.otherKey(r.in.Observed.Probes[r.survivor.Name]); key != "" && !ours {
 		return diag.WithFix(fmt.Errorf("%s is no member of the cluster and has another %s than the backup: such a key is never overwritten", r.survivor.Name, key),

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/versions"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/pki"
@@ -92,7 +93,8 @@ func (r *recovering) warnOfBackup() {
 	if len(joined) > 0 {
 		r.warnf("the backup has no Node of %s: `drover apply` makes it again", listing.Short(joined, mostNamed))
 	}
-	if len(distrust) > 0 || r.From.otherKey(r.in.Observed.Probes[r.survivor.Name]) != "" {
+	_, unproven := identity.BackupOrigin(r.in.Cluster, r.in.Observed.Probes, file.Manifest.CA, "") // but for the operator's word
+	if len(distrust) > 0 || unproven != nil || r.From.otherKey(r.in.Observed.Probes[r.survivor.Name]) != "" {
 		r.warnf("the cluster gets the keys of the backup again. If one was rotated since because others have it, rotate it anew. " +
 			"Kubeconfigs and tokens of newer keys end, and pods that run on with them must be restarted")
 	}

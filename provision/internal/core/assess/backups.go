@@ -23,3 +23,13 @@ func (a *assessor) keepRecipients() {
 		}
 	}
 }
+
+// warnOfFingerprint warns if the inventory names another CA than the cluster has. With no host left, a restore would then
+// take a backup of that CA, and refuse the cluster's own.
+func (a *assessor) warnOfFingerprint() {
+	keys, named := a.State.Access.Bundle, a.Cluster.CAFingerprint
+	own := keys != nil && a.State.UID != "" && a.Selection.GivenKeys == nil // not those of a backup
+	if named != "" && own && keys.Fingerprint() != named {
+		a.Warnings = append(a.Warnings, fmt.Sprintf("ca_fingerprint is not that of the cluster's CA, as after a rotation: write %q, and keep the former for older backups", keys.Fingerprint()))
+	}
+}
