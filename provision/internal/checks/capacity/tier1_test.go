@@ -274,6 +274,9 @@ func tier1Rows() []row1 {
 
 		{"0 = 0", three(1), "node-swap", "n1", Pass},
 		{"pods get none", three(1, on("n1", func(f *HostFacts) { f.Swap = testGiB })), "node-swap", "n1", Pass},
+		{"pods get some", three(1, on("n1", func(f *HostFacts) { f.Swap = testGiB }), func(in *Inputs) {
+			in.Cluster.KubeNodes[0].Kubelet.Config = inventory.Settings{"memorySwap": map[string]any{"swapBehavior": "LimitedSwap"}}
+		}), "node-swap", "n1", Warn},
 		{"not looked at", three(1, everywhere(func(f *HostFacts) { f.Surveyed = false })), "node-swap", "", ""},
 
 		{"1500 = 1500", three(1), "node-mtu", "n1", Pass},
