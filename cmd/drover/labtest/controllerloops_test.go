@@ -36,7 +36,12 @@ backup_recipients = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINI45DD7cPvqyWHfHMSWZu
 	c.set(t, s)
 	defer func() {
 		c.set(t, was)
+		if r := c.drover(t, "plan"); !strings.Contains(r.Stdout+r.Stderr, "has some: they stay") {
+			t.Errorf("the recipients do not stay without a waiver: %s", r)
+		}
+		c.writeInventory(t, read(t, c.path())+"protections {\nwaive \"plain-snapshots\" { reason = \"the test has ended\" }\n}\n")
 		c.apply(t)
+		c.set(t, was)
 		c.ssh(t, loopsMaster, "umount /srv/backup "+kept+" && rm -rf /srv/backup /root/handed*.age "+kept)
 	}()
 	c.apply(t)
