@@ -30,8 +30,8 @@ type Cluster struct {
 	CertificateLifetime Seconds `json:"certificate_lifetime_seconds"`
 	// CAFingerprint is that of the cluster's CA, in the form of ParseFingerprint, or "". It tells whose a backup is.
 	CAFingerprint string `json:"ca_fingerprint,omitempty"`
-	// ExposeMetrics makes drover's controller serve its metrics on all addresses of the masters, not only on loopback.
-	ExposeMetrics bool `json:"expose_metrics"`
+	// ExposeMetrics are the networks that drover's controller serves its metrics to, besides loopback.
+	ExposeMetrics []netip.Prefix `json:"expose_metrics"`
 	// TimeoutFactor multiplies the time limits of a run, for slow machines.
 	TimeoutFactor int `json:"timeout_factor,omitzero"`
 

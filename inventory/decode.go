@@ -79,7 +79,7 @@ func decodeCluster(b *block, c *Cluster) {
 	b.cidr("service_cidr", &c.ServiceCIDR)
 	b.duration("certificate_lifetime", &c.CertificateLifetime, span{MinCertificateLifetime, MaxCertificateLifetime})
 	decodeFingerprint(b, "ca_fingerprint", &c.CAFingerprint)
-	b.flag("expose_metrics", &c.ExposeMetrics)
+	b.cidrs("expose_metrics", &c.ExposeMetrics)
 	number(b, "timeout_factor", &c.TimeoutFactor, limits{1, 100, CodeOutOfRange})
 	b.each(map[string]diag.Range{}, func(inner *block, first bool) {
 		api := &c.API

@@ -61,7 +61,13 @@ func decodeSnapshots(b *block, e *Etcd) {
 		})
 	}
 	if list, ok := b.texts("snapshot_command"); ok {
-		e.SnapshotCommand = list
+		if e.SnapshotCommand = list; len(list) > 0 && !strings.HasPrefix(list[0], "/") {
+			b.d.report(diag.Problem{
+				Code: CodePath, At: b.where.AtElement("snapshot_command", 0).Ptr(),
+				Summary: "the program of snapshot_command has no absolute path, and it runs as root",
+				Fix:     "write its whole path on the masters, such as " + b.spec.mustAttr("snapshot_command").example,
+			})
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package manifests
 
 import (
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -21,7 +22,7 @@ const (
 	RenewalLease = "drover-certificates"
 
 	// AddressesName is the ConfigMap in kube-system that has the address of each host, by the host's name.
-	// Only these hosts may write as nodes: see RemovedMachines.
+	// Only these hosts may write as nodes: see HostsRole.
 	AddressesName = "drover-addresses"
 
 	// LoadBalancerSecret is the Secret in kube-system that has the settings of the load balancer loop.
@@ -38,8 +39,8 @@ type Controller struct {
 	SnapshotDirectory   string
 	SnapshotCommand     []string
 	BackupRecipients    []string
-	CertificateLifetime time.Duration // 0 means the controller's default, a year
-	ExposeMetrics       bool          // it listens on all addresses
+	CertificateLifetime time.Duration  // 0 means the controller's default, a year
+	ExposeMetrics       []netip.Prefix // with any, it listens on all addresses, and answers these networks
 }
 
 // Files returns the systemd unit.
@@ -57,8 +58,11 @@ func (c Controller) Files() ([]File, error) {
 	if c.CertificateLifetime != 0 {
 		flags = append(flags, "--certificate-lifetime="+c.CertificateLifetime.String())
 	}
-	if c.ExposeMetrics {
+	if len(c.ExposeMetrics) > 0 {
 		flags = append(flags, "--listen=:"+strconv.Itoa(ControllerPort))
+	}
+	for _, network := range c.ExposeMetrics {
+		flags = append(flags, "--answer="+network.String())
 	}
 	return collect(func() (File, error) {
 		text, err := render(ControllerUnit, unit{Args: flags})

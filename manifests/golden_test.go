@@ -3,7 +3,9 @@ package manifests
 import (
 	"bytes"
 	"flag"
+	"io/fs"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -185,4 +187,17 @@ func TestBackendsAreReadBack(t *testing.T) {
 		}
 	}
 	t.Error("no configuration")
+}
+
+// Every extension API server loads all admission policies, and cannot start if it may not list a parameter's kind.
+func TestNoPolicyHasAParameter(t *testing.T) {
+	all, err := fs.Glob(os.DirFS("templates"), "*.yaml")
+	if err != nil || len(all) == 0 {
+		t.Fatal(all, err)
+	}
+	for _, name := range all {
+		if text, _ := os.ReadFile("templates/" + name); strings.Contains(string(text), "paramKind") {
+			t.Errorf("%s has a policy with a parameter", name)
+		}
+	}
 }

@@ -38,18 +38,22 @@ func RBAC() ([]Object, error) {
 	return objects("rbac.yaml", struct{ Admins, KubeletAPIAdmins, Proxy string }{GroupAdmins, GroupKubeletAPIAdmins, ProxyBinding})
 }
 
+// HostsRole is the ClusterRole that lists the hosts of the ConfigMap AddressesName for the policy of RemovedMachines.
+// It grants nothing that the API serves.
+const HostsRole = "drover:hosts"
+
 // RemovedMachines keeps a removed machine from writing to the API.
 type RemovedMachines struct {
 	Kubernetes string // the API servers' version, such as "1.37.2"
 }
 
-// Objects returns the admission policy that refuses the writes of nodes that are not in the ConfigMap AddressesName
+// Objects returns the admission policy that refuses the writes of nodes that are not in the ClusterRole HostsRole
 // and, if HasMutatingPolicies, the one that ends the token of Calico's CNI plugin with its Node.
 func (r RemovedMachines) Objects() ([]Object, error) {
 	return objects("removed-machines.yaml", struct {
-		Addresses string
-		Mutates   bool
-	}{AddressesName, HasMutatingPolicies(r.Kubernetes)})
+		Role    string
+		Mutates bool
+	}{HostsRole, HasMutatingPolicies(r.Kubernetes)})
 }
 
 // HasMutatingPolicies reports whether a version of Kubernetes serves MutatingAdmissionPolicies by default: 1.36 or later.

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
+	"github.com/droverctl/drover/provision/internal/core/steps/webhooks"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/plan"
 	"github.com/droverctl/drover/provision/plan/report"
@@ -16,7 +18,7 @@ const rollbackTimeout = 10 * time.Second
 
 // rollBack handles the nodes that the run failed to drain or remove: it uncordons them if the operator asked for
 // that, and returns a description of the state of each. It covers all of the plan's nodes, because one stuck node
-// can leave several others cordoned.
+// can leave several others cordoned. It also puts back the admission webhooks that the run has set aside.
 func rollBack(ctx context.Context, p *Plan, r report.Report) []string {
 	done, untouched := map[plan.ID]bool{}, map[plan.ID]bool{}
 	for _, c := range p.Changes {
@@ -33,6 +35,11 @@ func rollBack(ctx context.Context, p *Plan, r report.Report) []string {
 	ctx, cancel := wait.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
 	var states []string
+	if _, planned := done[webhooks.AsideID]; planned && !untouched[webhooks.AsideID] && !done[webhooks.BackID] {
+		if err := webhooks.PutBack(ctx, p.found.State.Access); err != nil {
+			states = append(states, diag.FixInline.Join(err.Error(), "the next `drover apply` or recovery does that"))
+		}
+	}
 	for _, l := range left {
 		// l.Takes are the irreversible steps, such as resetting the host. Once one has begun, the node is not
 		// uncordoned.

@@ -34,7 +34,7 @@ func Component(t testing.TB, set, name string) string {
 	}
 	if newest == "" {
 		command := "make components"
-		if strings.HasPrefix(set, "next-") || strings.HasPrefix(set, "minor-") {
+		if strings.HasPrefix(set, "next-") || strings.HasPrefix(set, "minor-") || set == "conformance" {
 			command = "drover-lab components build " + set
 		}
 		t.Fatalf("the lab's set %s has no %s: `%s` builds it", set, name, command)

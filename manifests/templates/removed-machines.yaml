@@ -1,14 +1,15 @@
 # Kubernetes cannot revoke the certificate of a removed machine. This refuses what such a certificate could write
 # without a Node and without pods. Heartbeats and the status of pods are left out, so a running node that is
 # missing from the list by mistake stays Ready and keeps its pods.
+#
+# The list is a ClusterRole, which the policy asks through the authorizer. A parameter object would keep extension API
+# servers from starting: each loads all policies, and then has to list the parameter's kind in all namespaces.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: drover-removed-machines
 spec:
-  # An API server that has not read the list yet must not refuse everybody's Leases and Events.
   failurePolicy: Ignore
-  paramKind: {apiVersion: v1, kind: ConfigMap}
   matchConstraints:
     matchPolicy: Equivalent
     namespaceSelector: {}
@@ -24,9 +25,12 @@ spec:
   - name: by-a-node
     expression: "request.userInfo.username.startsWith('system:node:')"
   validations:
-  - expression: "has(params.data) && request.userInfo.username.substring(size('system:node:')) in params.data"
+  # Without the list, or before an API server has read it, nothing is refused.
+  - expression: >-
+      authorizer.group('drover.io').resource('hosts').name(request.userInfo.username.substring(size('system:node:'))).check('act-as').allowed() ||
+      !authorizer.group('drover.io').resource('hosts').check('be-checked').allowed()
     reason: Forbidden
-    message: "this machine is not in the ConfigMap kube-system/{{.Addresses}}: it was removed, or drover has not added it. See `drover help access`"
+    message: "this machine is not in the ClusterRole {{.Role}}: it was removed, or drover has not added it. See `drover help access`"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -35,7 +39,14 @@ metadata:
 spec:
   policyName: drover-removed-machines
   validationActions: [Deny]
-  paramRef: {namespace: kube-system, name: "{{.Addresses}}", parameterNotFoundAction: Allow}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: "{{.Role}}"
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "{{.Role}}"}
+subjects:
+- {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:nodes"}
 {{- if .Mutates}}
 ---
 # calico-node asks for a token for its CNI plugin, and writes it to the host's disk. That token lasts a day, and ends

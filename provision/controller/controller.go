@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -35,10 +36,11 @@ import (
 
 // Options configure a controller.
 type Options struct {
-	Kubeconfig string // path of the file; the certificate that it names is read again when it changes
-	Listen     string // HOST:PORT of /healthz and /metrics
-	Host       string // name of this master, for the Lease and for Events
-	Version    string // drover's version
+	Kubeconfig string         // path of the file; the certificate that it names is read again when it changes
+	Listen     string         // HOST:PORT of /healthz and /metrics
+	Answer     []netip.Prefix // who may connect there, besides loopback
+	Host       string         // name of this master, for the Lease and for Events
+	Version    string         // drover's version
 	Log        *slog.Logger
 	Snapshots  snapshots.Schedule
 	// CertificateLifetime is how long the certificates last that it renews. 0 means a year.
@@ -94,7 +96,7 @@ func Run(ctx context.Context, o Options) error {
 	health := newHealth(metrics, o.Version)
 	timer := snapshots.New(env, o.Snapshots)
 	lead := leader{loops: []loop.Loop{kubeletserving.New(env), timer, loadbalancer.New(env)}, health: health}
-	address, stop := health.serve(ctx, o.Listen, metrics, o.Log)
+	address, stop := health.serve(ctx, o.Listen, o.Answer, metrics, o.Log)
 	defer stop()
 	self := newIdentity(o.Host, address, time.Now())
 	election := leaderelection.LeaderElectionConfig{

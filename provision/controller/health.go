@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -64,15 +66,63 @@ func (h *health) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprintln(w, "ok")
 }
 
-// The limits of the port, which may be open to all hosts and pods. They keep the controller within its memory.
+// The limits of the port. They keep the controller within its memory.
 const (
 	maxScrapes     = 3 // at the same time; others get a 503
 	maxConnections = 128
+	maxOfOne       = 8 // connections from one address
 )
+
+// guard closes connections from outside its networks at once, and those that one address opens beyond maxOfOne. So
+// they take no place from others.
+type guard struct {
+	net.Listener
+	networks []netip.Prefix
+
+	mu   sync.Mutex
+	open map[netip.Addr]int
+}
+
+func (g *guard) Accept() (net.Conn, error) {
+	for {
+		conn, err := g.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		from := conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
+		if from.IsLoopback() || slices.ContainsFunc(g.networks, func(n netip.Prefix) bool { return n.Contains(from) }) {
+			if g.count(from, 1) <= maxOfOne {
+				return counted{conn, sync.OnceFunc(func() { g.count(from, -1) })}, nil
+			}
+			g.count(from, -1)
+		}
+		conn.Close()
+	}
+}
+
+// count adds to the number of an address's connections, and returns it.
+func (g *guard) count(from netip.Addr, by int) int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.open[from] += by; g.open[from] == 0 {
+		delete(g.open, from)
+	}
+	return g.open[from]
+}
+
+type counted struct {
+	net.Conn
+	closed func()
+}
+
+func (c counted) Close() error {
+	c.closed()
+	return c.Conn.Close()
+}
 
 // serve serves /healthz and /metrics until stop is called, and returns where. If the port is taken, it logs that
 // and returns no address: the loops matter more.
-func (h *health) serve(ctx context.Context, address string, metrics prometheus.Gatherer, log *slog.Logger) (at string, stop func()) {
+func (h *health) serve(ctx context.Context, address string, networks []netip.Prefix, metrics prometheus.Gatherer, log *slog.Logger) (at string, stop func()) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		log.Error("health and metrics are not served: restart the controller once it can listen there", "err", err)
@@ -84,7 +134,7 @@ func (h *health) serve(ctx context.Context, address string, metrics prometheus.G
 	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{DisableCompression: true, MaxRequestsInFlight: maxScrapes}))
 	server := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
 	go func() {
-		if err := server.Serve(netutil.LimitListener(listener, maxConnections)); !errors.Is(err, http.ErrServerClosed) {
+		if err := server.Serve(netutil.LimitListener(&guard{Listener: listener, networks: networks, open: map[netip.Addr]int{}}, maxConnections)); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("health and metrics are no longer served: restart the controller", "err", err)
 		}
 	}()

@@ -79,6 +79,8 @@ type Proposal struct {
 	Warnings []string
 	// Notes explain the plan before it is approved.
 	Notes []string
+	// PastWebhooks is the way on if an admission webhook that does not answer stops the run, or "" if the command has none.
+	PastWebhooks string
 	// Continues means that the command is not done with this proposal: it plans again afterwards.
 	Continues bool
 	// Unreachable holds the error of each host that is skipped. If it is nil, Input.Unreachable applies.

@@ -85,11 +85,14 @@ func (c *cluster) exposeMetrics(t *testing.T) {
 		t.Errorf("without expose_metrics, curl ends with %s, and not with 7 for a refused connection", code)
 	}
 	s := c.shape
-	s.ExposeMetrics = true
+	s.ExposeMetrics = c.address("kube-node-1") + "/32" // its pods' requests leave with that address
 	c.set(t, s)
 	c.apply(t)
 	if code := c.ssh(t, "kube-node-1", scrape); code != "0" {
 		t.Fatalf("with expose_metrics, curl ends with %s", code)
+	}
+	if code := c.ssh(t, "kube-master-1", scrape); code == "0" {
+		t.Error("an address that expose_metrics does not name gets the metrics")
 	}
 }
 

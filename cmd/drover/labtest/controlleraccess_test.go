@@ -220,9 +220,12 @@ func (c *cluster) removedMachineWritesNothing(t *testing.T) {
 	}
 	record := func(value string) {
 		c.kubectl(t, "patch", "-n", "kube-system", "configmap", "drover-addresses", "-p", `{"data": {"ghost": `+value+`}}`)
+		if c.expectPlan(t, map[string]string{"cluster/addresses:hosts": "update"}) { // the policy's list follows
+			c.apply(t)
+		}
 	}
 	t.Cleanup(func() {
-		record("null")
+		c.drover(t, "node", "remove", "ghost", "--unreachable", "--force", "--auto-approve")
 		c.kubectl(t, "delete", "--ignore-not-found", "node/ghost", "event/ghost")
 	})
 	record(`"198.18.0.1"`)

@@ -31,7 +31,7 @@ func TestSnapshotsByTheTimer(t *testing.T) {
 	was, s := c.shape, c.shape
 	recipient, identity := operatorKey(t)
 	s.Snapshots = `snapshot_directory = "/srv/backup"
-snapshot_command = ["sh", "-c", "cp \"$0\" \"$HOME/handed 100%.age\""]
+snapshot_command = ["/bin/sh", "-c", "cp \"$0\" \"$HOME/handed 100%.age\""]
 backup_recipients = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINI45DD7cPvqyWHfHMSWZu7vQk/dusUVlo2YYnbB2snQ alice", "` + recipient + `"]`
 	c.set(t, s)
 	defer func() {

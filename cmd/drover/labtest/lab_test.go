@@ -36,7 +36,8 @@ func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + 
 type shape struct {
 	Masters, Nodes, Routers int
 	Cluster                 string // its name; the lab's when empty
-	MaxPods                 int    // 0: drover's default
+	MastersTakePods         bool
+	MaxPods                 int // 0: drover's default
 	// KubeletConfig are settings of all kubelets, and KubeletOfFirstNode of kube-node-1's.
 	KubeletConfig, KubeletOfFirstNode string
 	APIServerArgs                     map[string]string
@@ -82,7 +83,7 @@ type shape struct {
 	// Snapshots are the attributes of the etcd block that are about snapshots.
 	Snapshots           string
 	CertificateLifetime string // drover's default when empty
-	ExposeMetrics       bool
+	ExposeMetrics       string // a network
 	// Services are the services blocks of routers, by their names.
 	Services map[string]string
 }
@@ -146,7 +147,7 @@ cluster "{{.shape.Cluster}}" {
   service_cidr = "{{or .shape.ServiceCIDR "` + serviceCIDR + `"}}"
   {{with .shape.Kubernetes}}kubernetes = "{{.}}"{{end}}
   {{with .shape.CertificateLifetime}}certificate_lifetime = "{{.}}"{{end}}
-  {{if .shape.ExposeMetrics}}expose_metrics = true{{end}}
+  {{with .shape.ExposeMetrics}}expose_metrics = ["{{.}}"]{{end}}
 }
 {{with .shape.Waived}}preflight {
 {{range .}}  waive "{{.}}" {
@@ -184,6 +185,8 @@ artifacts {
   {{with .shape.Lock}}lock = "{{.}}"{{end}}
 }
 {{range .masters}}kube_master "{{.}}" {
+  {{- if $.shape.MastersTakePods}}
+  taints = []{{end}}
   {{with index $.shape.Kinds .}}labels = { "lab/kind" = "{{.}}" }{{end}}
   address        = "{{call $.address .}}"
   failure_domain = "{{.}}"

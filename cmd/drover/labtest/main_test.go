@@ -36,11 +36,12 @@ var (
 	truthLab    = named("dt-truth", "10.94.31")
 	servicesLab = named("dt-services", "10.94.32")
 
-	recoveryLab  = named("dt-recovery", "10.94.45")
-	fullLab      = named("dt-full", "10.94.43")
-	autoscaleLab = named("dt-autoscale", "10.94.38")
-	stockLab     = named("dt-stock", "10.94.52")
-	accidentLab  = named("dt-accident", "10.94.50")
+	recoveryLab    = named("dt-recovery", "10.94.45")
+	fullLab        = named("dt-full", "10.94.43")
+	autoscaleLab   = named("dt-autoscale", "10.94.38")
+	stockLab       = named("dt-stock", "10.94.52")
+	conformanceLab = named("dt-conformance", "10.94.53")
+	accidentLab    = named("dt-accident", "10.94.50")
 )
 
 var suite = labkit.Suite{
@@ -66,6 +67,7 @@ var suite = labkit.Suite{
 		autoscaleLab.Lab,
 		accidentLab.Lab,
 		stockLab.Lab,
+		conformanceLab.Lab,
 	},
 }
 

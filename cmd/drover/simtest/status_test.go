@@ -100,7 +100,7 @@ func TestStatusOfMachines(t *testing.T) {
 	apply(t, f)
 	containerd(124)
 	node.Swap.Store(1024)
-	says(t, said(t, f, 2, "status"), "not well\n  kube-node-1: 1.0 MiB of swap", "mend swap-on on kube-node-1 first")
+	says(t, said(t, f, 2, "status"), "not well\n  kube-node-1: 1.0 MiB of swap", "and so: kube-node-1: containerd.service is active, but does not answer")
 	said(t, f, 0, "check")
 	rewrite(t, f, "ssh {\n", "preflight {\n  waive \"swap-on\" {\n    reason = \"known\"\n  }\n}\nssh {\n")
 	says(t, said(t, f, 2, "status"), "not well\n  kube-node-1: containerd.service is active, but does not answer", "`sudo systemctl restart containerd.service`")

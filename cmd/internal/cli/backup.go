@@ -74,7 +74,7 @@ quorum; it may be full. A decrypted backup gives full control of the cluster.`,
 	c.Flags().BoolVar(&o.BeforeUpgrade, "before-upgrade", false, "use the snapshot from before the last upgrade; etcd may be down")
 	outputFlag(c, &format)
 	lock.add(c)
-	c.AddCommand(backupVerifyCommand(a), backupPackCommand())
+	c.AddCommand(backupVerifyCommand(a), backupRestoreCommand(a), backupPackCommand())
 	return c
 }
 

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"log/slog"
+	"net/netip"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -40,6 +41,11 @@ renews its own certificates. It reads no inventory.`,
 	}
 	c.Flags().StringVar(&o.Kubeconfig, "kubeconfig", o.Kubeconfig, "`file` by which it reaches the API")
 	c.Flags().StringVar(&o.Listen, "listen", o.Listen, "`address` on which it serves /healthz and /metrics")
+	c.Flags().Func("answer", "a `network` that it answers there, besides loopback (repeatable)", func(text string) error {
+		network, err := netip.ParsePrefix(text)
+		o.Answer = append(o.Answer, network)
+		return err
+	})
 	c.Flags().DurationVar(&o.CertificateLifetime, "certificate-lifetime", o.CertificateLifetime, "`duration` for which it renews certificates")
 	c.Flags().DurationVar(&o.Snapshots.Every, "snapshot-every", o.Snapshots.Every, "`duration` between two snapshots of etcd; 0s for none")
 	c.Flags().StringVar(&o.Snapshots.Directory, "snapshot-directory", "", "`directory` that snapshots are copied to")

@@ -65,6 +65,8 @@ stops a lost master that has come back.`,
 			o.Began, run.yes = time.Now(), confirm != ""
 			if err = a.operate(c, cluster, o, run); err == nil && len(o.Lost) == 0 && from == "" {
 				a.view.Note("next: `drover status` says how the other masters join again; then take a new backup")
+			} else if err == nil && o.SetWebhooksAside {
+				a.view.Note("next: `drover apply --set-webhooks-aside` completes the hosts and lets empty machines join as masters; then take a new backup")
 			} else if err == nil {
 				a.view.Note("next: `drover apply` completes the hosts and lets empty machines join as masters; then take a new backup")
 			}
@@ -77,7 +79,12 @@ stops a lost master that has come back.`,
 	caFingerprintFlag(c, &o.CAFingerprint)
 	c.Flags().StringVar(&o.Survivor, "survivor", "", "the `master` that becomes the cluster, if drover cannot tell")
 	c.Flags().BoolVar(&o.PoweredOff, "powered-off", false, "proceed if connections to a lost master are refused, as by a firewall, or cannot be tried")
+	webhooksFlag(c, &o.SetWebhooksAside)
 	c.Flags().StringVar(&confirm, "confirm", "", "the cluster's `name`, given here instead of when asked for")
 	run.lock.add(c)
 	return c
+}
+
+func webhooksFlag(c *cobra.Command, to *bool) {
+	c.Flags().BoolVar(to, "set-webhooks-aside", false, "during the run, do not ask admission webhooks that fail closed about the control plane's writes")
 }

@@ -269,13 +269,14 @@ func (f *removeFlags) options(names []string) remove.Options {
 
 // pruneFlags select the operation of plan and apply: --prune, and for plan also --replace and --upgrade.
 type pruneFlags struct {
-	names, replaced []string // the hosts given with --prune, and with --replace
-	upgrade         bool
+	names, replaced   []string // the hosts given with --prune, and with --replace
+	upgrade, webhooks bool
 	removeFlags
 }
 
 func (f *pruneFlags) add(c *cobra.Command) {
 	c.Flags().StringArrayVar(&f.names, "prune", nil, "remove the node or master of this `name` as well (repeatable; see `drover node remove --help`)")
+	webhooksFlag(c, &f.webhooks)
 	f.removeFlags.add(c)
 }
 
@@ -302,6 +303,8 @@ func (f *pruneFlags) command() string {
 func (f *pruneFlags) check(c *cobra.Command) error {
 	how := removalFlag(c)
 	switch {
+	case f.webhooks && (len(f.names) > 0 || f.command() != "apply"):
+		return usageError("--set-webhooks-aside is for a plain apply: run that first")
 	case len(f.names) > 0 && len(f.replaced) > 0:
 		return usageError("--prune and --replace cannot be combined: give one of them")
 	case len(f.names) > 0, len(f.replaced) > 0, how == "":
@@ -326,7 +329,7 @@ func (f *pruneFlags) operation(a *app, cmd *cobra.Command, c *inventory.Cluster)
 	case f.upgrade:
 		return upgrade.Operation{Drain: f.drainFlags.options()}, nil
 	}
-	return apply.Operation{}, nil
+	return apply.Operation{SetWebhooksAside: f.webhooks}, nil
 }
 
 // named formats the --prune and --replace flags for a suggested `drover plan` command.

@@ -17,7 +17,7 @@ type Topic struct{ Name, Title string }
 func order() []string {
 	return []string{
 		"start", "runs", "systems", "ssh", "bigip", "services", "passwords", "puppet", "puppetdb", "nodes", "masters", "upgrade",
-		"controller", "certificates", "access", "protections", "rotation", "snapshots", "etcd", "capacity", "artifacts", "recovery", "machines", "drift", "trouble", "lab",
+		"controller", "certificates", "access", "protections", "rotation", "snapshots", "etcd", "capacity", "artifacts", "recovery", "restore", "machines", "drift", "trouble", "lab",
 	}
 }
 

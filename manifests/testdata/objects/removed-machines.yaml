@@ -70,14 +70,11 @@ spec:
       resources:
       - resourceslices
       scope: '*'
-  paramKind:
-    apiVersion: v1
-    kind: ConfigMap
   validations:
-  - expression: has(params.data) && request.userInfo.username.substring(size('system:node:'))
-      in params.data
-    message: 'this machine is not in the ConfigMap kube-system/drover-addresses: it
-      was removed, or drover has not added it. See `drover help access`'
+  - expression: authorizer.group('drover.io').resource('hosts').name(request.userInfo.username.substring(size('system:node:'))).check('act-as').allowed()
+      || !authorizer.group('drover.io').resource('hosts').check('be-checked').allowed()
+    message: 'this machine is not in the ClusterRole drover:hosts: it was removed,
+      or drover has not added it. See `drover help access`'
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -85,13 +82,22 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: drover-removed-machines
 spec:
-  paramRef:
-    name: drover-addresses
-    namespace: kube-system
-    parameterNotFoundAction: Allow
   policyName: drover-removed-machines
   validationActions:
   - Deny
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: drover:hosts
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: drover:hosts
+subjects:
+- apiGroup: rbac.authorization.k8s.io
+  kind: Group
+  name: system:nodes
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy

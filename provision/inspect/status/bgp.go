@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
@@ -114,7 +115,9 @@ func (b BGPStatus) problems() (ps problems) {
 		} else if !f5.Verified {
 			ps.adopt(harmRoutes, "check its power, network and the SSH login; `drover bgp status` tries again", f5.Name+": it could not be read: "+f5.Why)
 		}
+		var hosts []string
 		for _, s := range f5.Sessions {
+			hosts = append(hosts, s.Host)
 			switch {
 			case s.Why == hostUnreachable: // reported once, not for each BIG-IP
 			case s.AtHost == nil:
@@ -126,10 +129,15 @@ func (b BGPStatus) problems() (ps problems) {
 		}
 		for _, f := range f5.Findings {
 			fix := "mend the hosts and their sessions first; " + bothEnds
-			if kind := bgp.Kind(f.Kind); kind == bgp.NoSession || kind == bgp.WrongAS {
+			kind := bgp.Kind(f.Kind)
+			atDevice := kind == bgp.NoSession || kind == bgp.WrongAS
+			if atDevice {
 				fix = configure
 			}
 			ps.adopt(harmRoutes, fix, strings.TrimPrefix(f.Host+": ", ": ")+f5.Name+": "+f.Text)
+			if !atDevice && !diag.HasFix(f.Text) {
+				ps.follows(cmp.Or(f.Host, strings.Join(hosts, " ")))
+			}
 		}
 	}
 	for _, m := range b.Mesh {

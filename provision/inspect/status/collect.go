@@ -54,10 +54,11 @@ func (o *Observation) Status(ctx context.Context) Status {
 	var network map[string]string
 	var broken []link
 	var networkErr, linksErr error
-	var unserved problems
+	var unserved, refused problems
 	var asked sync.WaitGroup // runs in parallel with the queries below
 	if err == nil {
 		asked.Go(func() { network, networkErr = o.networkTrouble(ctx) })
+		asked.Go(func() { refused = o.writeProblems(ctx) })
 		asked.Go(func() { unserved = o.unservedProblems(ctx) })
 	}
 	asked.Go(func() {
@@ -90,7 +91,7 @@ func (o *Observation) Status(ctx context.Context) Status {
 	if out.API.OK {
 		unknown = append(unknown, notePressures(ctx, o.State.API.Snapshot, out.Hosts)...)
 	}
-	out.running, out.Unasked = slices.Concat(o.runningProblems(), unserved, o.markHeld(ctx, out.Hosts), unknown), unasked
+	out.running, out.Unasked = slices.Concat(refused, o.runningProblems(), unserved, o.markHeld(ctx, out.Hosts), unknown), unasked
 	out.Problems = append(o.copyProblems(), out.findProblems()...).lines()
 	return out
 }

@@ -26,8 +26,9 @@ func checked(t *testing.T, s Status) (texts []string) {
 		}
 	}
 	for _, line := range ps.lines() {
-		text, _, _ := strings.Cut(line, string(diag.FixInline))
-		texts = append(texts, text)
+		lines := strings.Split(line, "\n"+effectLabel)
+		text, _, _ := strings.Cut(lines[0], string(diag.FixInline))
+		texts = append(texts, strings.Join(append([]string{text}, lines[1:]...), "\n"+effectLabel))
 	}
 	return texts
 }

@@ -126,6 +126,7 @@ func (s Status) findProblems() (ps problems) {
 	for _, h := range s.Hosts {
 		if s.API.OK && !h.Node.Ready && h.Node.Why != NoNode && !h.isNew() {
 			ps.add(harmEffect, fmt.Sprintf("mend the host's other problems first; `kubectl describe node %s` says more", h.Name), "%s: the node %s", h.Name, h.Node.Why)
+			ps.follows(h.Name, "API")
 		}
 	}
 	return slices.Concat(ps, s.sessions().problems(), s.driftProblems(len(causes)))
@@ -158,6 +159,11 @@ func (s Status) hostProblems(h HostStatus) (ps problems) {
 		case c.Unstarted: // see driftProblems
 		case cause != "":
 			ps.add(harmEffect, "mend "+cause+" first; `drover status` shows what is left after that", "%s: %s", h.Name, c.condition())
+			if subject := strings.TrimPrefix(cause, "the "); subject == "etcd" || subject == "API" {
+				ps.follows(subject)
+			} else {
+				ps.follows(h.Name)
+			}
 		case c.Trouble != "":
 			ps = append(ps, troubleProblem(s, h, c))
 		case !c.Up():
@@ -205,10 +211,16 @@ func (s Status) driftProblems(listed int) (ps problems) {
 			unseen = fmt.Sprintf(", and %d cannot be seen", s.Inventory.Unseen)
 		}
 		fix := "`drover plan --full` shows them, and `drover apply` mends them"
-		if len(s.Refusals) > 0 || !s.API.OK { // `drover plan` would refuse to run, or not see all
+		hindered := len(s.Refusals) > 0 || !s.API.OK // `drover plan` would refuse to run, or not see all
+		if hindered {
 			fix = "`drover plan --full` shows them, once the first problems above are fixed"
 		}
 		ps.add(harmDrift, fix, "inventory: %d of %d resources differ from it%s", len(s.Inventory.Pending), s.Inventory.Things, unseen)
+		if hindered {
+			ps.follows(anything)
+		} else if len(s.Inventory.Pending) <= listed { // admission has refused the dry runs
+			ps.follows("API")
+		}
 	}
 	return ps
 }

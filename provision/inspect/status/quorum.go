@@ -49,6 +49,9 @@ func (s Status) controlProblems() (ps problems) {
 	}
 	if !s.API.OK && s.API.Text != assess.ErrNoKeys.Error() {
 		ps.add(harmAPI, apiFix, "API: %s", s.API.Text)
+		if !s.Etcd.OK && s.etcdProblem().harm == harmQuorum {
+			ps.follows("etcd")
+		}
 	}
 	return ps
 }
@@ -113,14 +116,14 @@ func (s Status) etcdProblem() problem {
 	}
 	switch {
 	case !listed && s.API.OK: // the API needs a quorum
-		return problem{harmMember, "etcd: " + text, seeJournal}
+		return problem{harm: harmMember, text: "etcd: " + text, fix: seeJournal}
 	case listed && !s.Etcd.noQuorum && s.Etcd.alarmed:
-		return problem{harmAPI, "etcd: " + text, "`drover etcd defrag` ends NOSPACE; for CORRUPT, see `drover help etcd`"}
+		return problem{harm: harmAPI, text: "etcd: " + text, fix: "`drover etcd defrag` ends NOSPACE; for CORRUPT, see `drover help etcd`"}
 	case listed && !s.Etcd.noQuorum:
 		if len(lost) > 0 {
 			steps = append(steps, fmt.Sprintf("for a machine that is gone for good, `drover node replace %s`", lost[0]))
 		}
-		return problem{harmMember, "etcd: " + text, strings.Join(append(steps, "restart no other master meanwhile", seeJournal), "; ")}
+		return problem{harm: harmMember, text: "etcd: " + text, fix: strings.Join(append(steps, "restart no other master meanwhile", seeJournal), "; ")}
 	case listed:
 		text = "etcd has lost its quorum, so nothing in the cluster can be changed: " + text
 	default:
@@ -128,11 +131,11 @@ func (s Status) etcdProblem() problem {
 	}
 	switch {
 	case len(lost) > 0 && !(etcd.Quorum{Voters: voters, Answers: voters - len(lost)}).Has():
-		return problem{harmQuorum, text, lostQuorumFix(lost, stopped)}
+		return problem{harm: harmQuorum, text: text, fix: lostQuorumFix(lost, stopped)}
 	case len(stopped) == 0 && len(s.Refusals) == 0: // enough members run, but they elect no leader
 		steps = append(steps, "open TCP 2380 between the masters")
 	}
-	return problem{harmQuorum, text, strings.Join(append(steps, seeJournal), "; ")}
+	return problem{harm: harmQuorum, text: text, fix: strings.Join(append(steps, seeJournal), "; ")}
 }
 
 // lostQuorumFix says what to do if there is no quorum without the lost masters. `drover apply` would be refused, and

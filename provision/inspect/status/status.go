@@ -26,7 +26,7 @@ type Status struct {
 	// Strangers are nodes of the cluster that the inventory does not name.
 	Strangers []string `json:"strangers"`
 	// Problems is empty if the cluster is healthy. The worst comes first, and each has its fix, after diag.FixInline
-	// or, in a problem of several lines, on a line of its own.
+	// or, in a problem of several lines, on a line of its own. What follows from it is in further lines, after "and so: ".
 	Problems []string `json:"problems"`
 	// Unasked names the units that a setting keeps drover from asking. That is no problem, but not all is known to be well.
 	Unasked []string `json:"unasked,omitempty"`

@@ -114,16 +114,14 @@ func TestJudge(t *testing.T) {
 			}
 			s.BGP.Mesh = []MeshStatus{{Host: "m", Want: 1, Down: []string{"n: Connect"}}, {Host: "n", Why: "no BIRD"}}
 		}, []string{
-			"n: calico-node is not Ready: container calico-node CrashLoopBackOff",
-			"n: the node is not Ready: no network",
+			"n: calico-node is not Ready: container calico-node CrashLoopBackOff" + "\nand so: n: the node is not Ready: no network",
 			"n: the certificate kube-proxy ends in 24 hours",
 		}},
 		"API servers that a host does not reach, and what follows from it": {func(s *Status) {
 			s.Hosts[0].UnreachedAPIs, s.Hosts[0].Node = []string{"m1", "m2"}, NodeStatus{Why: "is not Ready: silent"}
 			s.Hosts = append(s.Hosts, HostStatus{Name: "o", Components: s.Hosts[0].Components, Node: NodeStatus{Ready: true}, UnreachedAPIs: []string{"m1", "m2"}})
 		}, []string{
-			"n, o: no connection to the API server of m1, m2: a firewall or a missing route blocks TCP 6443, there or on the way",
-			"n: the node is not Ready: silent",
+			"n, o: no connection to the API server of m1, m2: a firewall or a missing route blocks TCP 6443, there or on the way" + "\nand so: n: the node is not Ready: silent",
 		}},
 		"calico-node has not configured its sessions": {func(s *Status) {
 			s.Hosts[0].Network = "calico-node is not Ready: its readiness probe fails"
@@ -146,7 +144,7 @@ func TestJudge(t *testing.T) {
 				Components: []Component{{Name: "kubelet", Unit: "kubelet.service", State: "failed"}}})
 			s.BGP.BigIPs[0].Findings = []BGPFinding{{"no-route", "n", "no route"}}
 		}, []string{
-			"o: kubelet.service is failed", "o: the node is not Ready: x", "n: f5-a: no route",
+			"o: kubelet.service is failed" + "\nand so: o: the node is not Ready: x", "n: f5-a: no route",
 			"n: not started yet: kube-proxy.service, x.service",
 		}},
 		"new hosts": {func(s *Status) {

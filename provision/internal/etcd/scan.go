@@ -39,3 +39,22 @@ func (c *Client) KeysNotStarting(ctx context.Context, dir string, start []byte) 
 		}
 	}
 }
+
+// ValuesOf returns the values below dir as a member that has started has them. It needs no quorum.
+func (c *Client) ValuesOf(ctx context.Context, m Member, dir string) (values [][]byte, _ error) {
+	ctx, cancel := wait.WithTimeout(ctx, c.config.Timeout)
+	defer cancel()
+	one, err := c.open(m.ClientURLs...)
+	if err != nil {
+		return nil, err
+	}
+	defer one.Close()
+	found, err := one.Get(ctx, dir, clientv3.WithPrefix(), clientv3.WithSerializable())
+	if err != nil {
+		return nil, fmt.Errorf("etcd: read %s on %s: %w", dir, m, one.cause(err))
+	}
+	for _, kv := range found.Kvs {
+		values = append(values, kv.Value)
+	}
+	return values, nil
+}

@@ -89,9 +89,9 @@ func (e *etcd) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, e
 	return e.space.describe(e.format.describe(e.host.Name, s)), nil
 }
 
-// Range simulates a linearizable read: it needs a quorum, and returns no keys but a Secret.
+// Range simulates a read: it needs a quorum unless it is serializable, and returns no keys but a Secret.
 func (e *etcd) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	if _, ok := e.quorum(e.list()); !ok {
+	if _, ok := e.quorum(e.list()); !ok && !r.Serializable {
 		return nil, rpctypes.ErrGRPCTimeout
 	}
 	return &pb.RangeResponse{Header: e.header(), Kvs: e.host.storedSecrets(string(r.Key))}, nil

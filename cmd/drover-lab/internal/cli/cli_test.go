@@ -126,7 +126,7 @@ func TestVerbs(t *testing.T) {
 		"drover-lab snapshot",
 		"drover-lab ssh",
 		"drover-lab status --all --output",
-		"drover-lab up --mirror --puppet --registry --skip-components --without",
+		"drover-lab up --mirror --puppet --registry --serve --skip-components --without",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

@@ -17,7 +17,7 @@ import (
 // each host, and a BGP router for each BIG-IP.
 
 func (a *app) up() *cobra.Command {
-	var without []string
+	var without, sets []string
 	var skip, puppet bool
 	var mirror, registry string
 	c := &cobra.Command{
@@ -46,7 +46,7 @@ compiled where their makers cannot be reached.`,
 			if err != nil {
 				return err
 			}
-			o.SkipComponents, o.Puppet = skip, puppet
+			o.SkipComponents, o.Puppet, o.Sets = skip, puppet, append(o.Sets, sets...)
 			if mirror != "" || registry != "" {
 				o.Releases = &components.Download{Mirror: mirror, Registry: registry}
 			}
@@ -60,6 +60,7 @@ compiled where their makers cannot be reached.`,
 	}
 	c.Flags().StringArrayVar(&without, "without", nil, "make a machine without packages of the image, as in HOST=haproxy,conntrack (repeatable)")
 	c.Flags().BoolVar(&puppet, "puppet", false, "with one machine more, puppet: puppetserver and PuppetDB, which puppet-server-up there starts")
+	c.Flags().StringArrayVar(&sets, "serve", nil, "have the mirror serve an optional set of components too, such as conformance (repeatable)")
 	c.Flags().BoolVar(&skip, "skip-components", false, "neither download nor compile components; the lab's mirror serves those the cache has")
 	mirrorFlags(c, &mirror, &registry, "")
 	return c

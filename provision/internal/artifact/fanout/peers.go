@@ -7,7 +7,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -94,6 +96,7 @@ type Peers struct {
 	swarm *Swarm // decides which host downloads from which
 	// nonce is part of every URL, so that only selected hosts can download copies.
 	nonce string
+	allow string // the hosts' addresses, as networks: no others may connect
 
 	mu          sync.Mutex
 	mayServe    map[string]host.Writer // hosts that may have copies
@@ -104,11 +107,29 @@ type Peers struct {
 func New(c Config) *Peers {
 	nonce := make([]byte, 16)
 	rand.Read(nonce)
-	p := &Peers{conf: c, swarm: NewSwarm(c.Wanted), nonce: hex.EncodeToString(nonce), mayServe: map[string]host.Writer{}, cannotServe: map[string]bool{}}
+	p := &Peers{conf: c, swarm: NewSwarm(c.Wanted), nonce: hex.EncodeToString(nonce), allow: networks(c.Addresses),
+		mayServe: map[string]host.Writer{}, cannotServe: map[string]bool{}}
 	p.swarm.Excluded = func(name string, why error) {
 		c.Warn(name, fmt.Sprintf("%s no longer shares downloads: %v", name, why))
 	}
 	return p
+}
+
+// networks returns the fewest networks that hold exactly these addresses, separated by spaces.
+func networks(addresses map[string]netip.Addr) string {
+	var all []netip.Prefix
+	for _, a := range slices.Compact(slices.SortedFunc(maps.Values(addresses), netip.Addr.Compare)) {
+		next := netip.PrefixFrom(a, a.BitLen())
+		for len(all) > 0 { // join two halves
+			last, whole := all[len(all)-1], netip.PrefixFrom(next.Addr(), next.Bits()-1).Masked()
+			if last.Bits() != next.Bits() || last.Addr() != whole.Addr() {
+				break
+			}
+			all, next = all[:len(all)-1], whole
+		}
+		all = append(all, next)
+	}
+	return strings.Trim(fmt.Sprint(all), "[]")
 }
 
 // Get installs a release on a host, from another host or the origin. install runs the installation
@@ -162,7 +183,7 @@ func (p *Peers) source(h host.Writer, sha256 string, g Grant) Source {
 	at := p.at(h.Name())
 	w.server = [][2]string{
 		{"prefix", UnitPrefix}, {"unit", p.unit()}, {"nonce", p.nonce}, {"at", at.String()}, {"socket", listener.ProcAddress(at)},
-		{"seconds", fmt.Sprint(maxLifetime.Seconds())}, {"alone", fmt.Sprint(maxLifetimeAlone.Seconds())},
+		{"allow", p.allow}, {"seconds", fmt.Sprint(maxLifetime.Seconds())}, {"alone", fmt.Sprint(maxLifetimeAlone.Seconds())},
 	}
 	return w
 }

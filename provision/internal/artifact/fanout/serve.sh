@@ -26,8 +26,10 @@ begin() {
   cat >"$copies/serving/answer" <<'ANSWER'
 copies=$1 nonce=$2
 refuse() { printf 'HTTP/1.0 404 Not Found\r\nConnection: close\r\n\r\n'; exit; }
-read -r method path _ || exit 0
-while IFS= read -r line && [ "${#line}" -gt 1 ]; do :; done
+# One read, of limited size and time: drover's hosts send a request in one piece.
+request=$(timeout "$3" dd bs=2048 count=1 2>/dev/null) || exit 0
+method=${request%% *} path=${request#* }
+path=${path%% *}
 name=${path##*/}
 case $name in '' | *[!0-9a-f]*) refuse ;; esac
 [ "$method $path" = "GET /$nonce/$name" ] && [ -f "$copies/$name" ] || refuse
@@ -35,14 +37,15 @@ printf 'HTTP/1.0 200 OK\r\nContent-Length: %s\r\nConnection: close\r\n\r\n' "$(s
 exec cat -- "$copies/$name"
 ANSWER
   cat >"$copies/serving/listen" <<'LISTEN'
-copies=$1 nonce=$2 at=$3 sshd=$4
+copies=$1 nonce=$2 at=$3 sshd=$4 patience=$5
 [ -z "$sshd" ] || { tail -f /dev/null -s 1 --pid="$sshd"; kill $$; } &
-exec systemd-socket-activate --accept --inetd -l "$at" sh "$copies/serving/answer" "$copies" "$nonce"
+exec systemd-socket-activate --accept --inetd -l "$at" sh "$copies/serving/answer" "$copies" "$nonce" "$patience"
 LISTEN
   [ "$sshd" ] || seconds=$alone
   systemd-run --quiet --collect --unit="$unit" --description="Share releases with other hosts for drover" --property=User=nobody --property=NoNewPrivileges=yes \
-    --property=TasksMax=64 --property=RuntimeMaxSec=$((seconds * ${DROVER_FACTOR:-1})) --property=ExecStopPost="+/bin/rm -rf $copies" --property=ExecStopPost="-+/bin/rmdir ${copies%/*}" \
-    sh "$copies/serving/listen" "$copies" "$nonce" "$at" "$sshd" || return
+    --property=IPAddressDeny=any --property=IPAddressAllow="$allow" --property=MemoryMax=64M \
+    --property=TasksMax=256 --property=RuntimeMaxSec=$((seconds * ${DROVER_FACTOR:-1})) --property=ExecStopPost="+/bin/rm -rf $copies" --property=ExecStopPost="-+/bin/rmdir ${copies%/*}" \
+    sh "$copies/serving/listen" "$copies" "$nonce" "$at" "$sshd" $((5 * ${DROVER_FACTOR:-1})) || return
   i=$((20 * ${DROVER_FACTOR:-1}))
   while [ $((i -= 1)) -ge 0 ]; do
     listens "$socket" && return 0

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
-	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/internal/wait"
 	"github.com/droverctl/drover/provision/listing"
@@ -33,26 +33,29 @@ func (b *builder) addresses() resource.Step {
 			replaced, needs = append(replaced, h.Name), append(needs, removal.FormerGone(f)...)
 		}
 	}
-	read := func(ctx context.Context, c *cluster.Client) (map[string]string, error) {
-		api, err := c.API(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return api.HostAddresses(ctx)
-	}
 	written := false
 	return resource.Step{
 		ID: plan.NewID(plan.ClusterHost, "addresses", "hosts"), Needs: needs,
 		Want: plan.State{"addresses": "recorded"}, Content: resource.ContentOf(want),
 		ReadState: func(ctx context.Context, seen resource.Observation) (plan.State, error) {
-			have, err := read(ctx, seen.Cluster)
+			api, err := seen.Cluster.API(ctx)
+			if err != nil {
+				return nil, err
+			}
+			have, err := api.HostAddresses(ctx)
 			if err != nil || len(have) == 0 {
 				return nil, err
 			}
 			if !written {
 				maps.DeleteFunc(have, func(name, _ string) bool { return slices.Contains(replaced, name) })
 			}
-			return addressState(have, addressChanges(have, want)), nil
+			changes := addressChanges(have, want)
+			if len(changes) == 0 {
+				if listed, err := api.HostsListed(ctx); err != nil || !listed {
+					return plan.State{"addresses": "the ClusterRole " + manifests.HostsRole + " names other hosts"}, err
+				}
+			}
+			return addressState(have, changes), nil
 		},
 		Perform: func(ctx context.Context, w resource.Env, _ plan.Change) error {
 			return wait.For(ctx, wait.Condition{

@@ -173,7 +173,7 @@ func (b *builder) workloads(needs []plan.ID) {
 		if err != nil {
 			return err
 		}
-		return api.RolledOut(ctx, away, keys...)
+		return api.RolledOut(ctx, there, away, keys...)
 	}
 	// A change of calico-node restarts it host by host, and the run is not done before that has ended.
 	var rolls []plan.ID
@@ -187,6 +187,6 @@ func (b *builder) workloads(needs []plan.ID) {
 			if err := rolledOut(ctx, c); err != nil {
 				return err
 			}
-			return podsReady(ctx, c, away, keys)
+			return podsReady(ctx, c, there, keys)
 		}), Explain: both(b.unansweredPeers, pods(keys...))})
 }

@@ -59,16 +59,15 @@ func afterHeartbeats(nodes []string, read readLeases, then check) func() check {
 	}
 }
 
-// podsReady returns an error if a pod of the workloads in keys is not ready. Pods on the unreachable nodes in away
-// are ignored.
-func podsReady(ctx context.Context, c *cluster.Client, away []string, keys []kube.Key) error {
+// podsReady returns an error if a pod of the workloads in keys is not ready on one of the hosts.
+func podsReady(ctx context.Context, c *cluster.Client, hosts []string, keys []kube.Key) error {
 	api, err := c.API(ctx)
 	if err != nil {
 		return err
 	}
 	pods, err := api.UnreadyPods(ctx, "", keys...)
 	for _, p := range pods {
-		if p.Node != "" && !slices.Contains(away, p.Node) {
+		if slices.Contains(hosts, p.Node) {
 			return fmt.Errorf("pod %s/%s on %s %s", p.Namespace, p.Name, p.Node, p.Why)
 		}
 	}

@@ -71,6 +71,9 @@ const (
 	gateWorkloads = "workloads"
 )
 
+// APIReady identifies the gate that all writes to the API wait for.
+func APIReady() plan.ID { return resource.GateID(gateAPI) }
+
 // readyLimit is how long nodes may take to become Ready.
 const readyLimit = 5 * time.Minute
 

@@ -115,6 +115,22 @@ func (r *Reader) Etcd(ctx context.Context) Etcd {
 	return e
 }
 
+// Stored returns the values below dir as one member of etcd has them, also without a quorum. It asks the member of
+// that name or, for "", the first that answers.
+func (r *Reader) Stored(ctx context.Context, member, dir string) ([][]byte, error) {
+	for _, m := range r.EtcdStatus(ctx).Status.Members {
+		if m.Err == nil && !m.Learner && (member == "" || m.Name == member) {
+			c, err := r.direct.Etcd()
+			if err != nil {
+				return nil, err
+			}
+			defer c.Close()
+			return c.ValuesOf(ctx, m.Member, dir)
+		}
+	}
+	return nil, errors.New("etcd does not answer")
+}
+
 // Runs reads the history of drover runs from the masters, once. Each master has a full copy, so errors are ignored if
 // any history was read.
 func (r *Reader) Runs(ctx context.Context) Runs {

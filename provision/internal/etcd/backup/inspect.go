@@ -18,6 +18,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/droverctl/drover/provision/internal/pki"
@@ -31,6 +32,8 @@ type Contents struct {
 	Kubelets map[string]int `json:"kubelets"` // Nodes, by the version of their kubelet
 	Kinds    map[string]int `json:"kinds"`    // objects, by kind
 	Pods     []Pod          `json:"-"`
+	// Webhooks are the configurations of admission webhooks.
+	Webhooks []unstructured.Unstructured `json:"-"`
 	// SecretKeys counts the Secrets by the name of the key that encrypts them; "" counts those that none does.
 	SecretKeys map[string]int `json:"secret_keys"`
 	// Unreadable has the Secrets, as namespace/name, that no key of the backup decrypts. Only File.Inspect sets it.
@@ -49,20 +52,30 @@ func Inspect(snapshotPath string) (Contents, error) {
 // Inspect is the function Inspect for the backup's snapshot, and also decrypts every Secret with the backup's keys. It
 // needs room for the snapshot in a private directory below $TMPDIR, or /var/tmp, which it removes.
 func (f *File) Inspect(ctx context.Context) (Contents, error) {
+	var c Contents
+	err := f.unpacked(ctx, func(path string, keys secretKeys) (err error) {
+		c, err = inspect(ctx, path, keys)
+		return err
+	})
+	return c, err
+}
+
+// unpacked calls read with the file of the snapshot and the keys of the Secrets, and then removes the file.
+func (f *File) unpacked(ctx context.Context, read func(path string, keys secretKeys) error) error {
 	keys, err := parseSecretKeys(f.Keys.Content(pki.EncryptionFile().Path))
 	if err != nil {
-		return Contents{}, err
+		return err
 	}
 	dir, err := os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "drover-backup-") // /tmp is often memory
 	if err != nil {
-		return Contents{}, err
+		return err
 	}
 	defer os.RemoveAll(dir)
 	path := filepath.Join(dir, snapshotEntry)
 	if err := f.extract(ctx, path); err != nil {
-		return Contents{}, fmt.Errorf("restoring %d bytes in %s (TMPDIR names another place): %w", f.Manifest.Snapshot.Size, filepath.Dir(dir), err)
+		return fmt.Errorf("restoring %d bytes in %s (TMPDIR names another place): %w", f.Manifest.Snapshot.Size, filepath.Dir(dir), err)
 	}
-	return inspect(ctx, path, keys)
+	return read(path, keys)
 }
 
 func (f *File) extract(ctx context.Context, path string) error {
@@ -79,14 +92,13 @@ func (f *File) extract(ctx context.Context, path string) error {
 	return cmp.Or(err, out.Close())
 }
 
-// inspect tries the keys on the Secrets, unless they are nil.
-func inspect(ctx context.Context, path string, keys secretKeys) (Contents, error) {
+// view checks the structure of the database in a snapshot file, and calls read.
+func view(path string, read func(*bolt.Tx) error) error {
 	db, err := bolt.Open(path, 0o400, &bolt.Options{ReadOnly: true, Timeout: 10 * time.Second})
 	if err != nil {
-		return Contents{}, fmt.Errorf("opening the snapshot of etcd: %w", err)
+		return fmt.Errorf("opening the snapshot of etcd: %w", err)
 	}
 	defer db.Close()
-	c := Contents{Kubelets: map[string]int{}, Kinds: map[string]int{}, SecretKeys: map[string]int{}}
 	err = db.View(func(tx *bolt.Tx) (err error) {
 		for problem := range tx.Check() {
 			err = cmp.Or(err, problem)
@@ -94,10 +106,23 @@ func inspect(ctx context.Context, path string, keys secretKeys) (Contents, error
 		if err != nil {
 			return err
 		}
-		return errors.Join(c.readMembers(tx), c.readObjects(ctx, tx, keys))
+		return read(tx)
 	})
 	if err != nil {
-		return Contents{}, fmt.Errorf("reading the snapshot of etcd: %w", err)
+		return fmt.Errorf("reading the snapshot of etcd: %w", err)
+	}
+	return nil
+}
+
+// inspect tries the keys on the Secrets, unless they are nil.
+func inspect(ctx context.Context, path string, keys secretKeys) (Contents, error) {
+	c := Contents{Kubelets: map[string]int{}, Kinds: map[string]int{}, SecretKeys: map[string]int{}}
+	err := view(path, func(tx *bolt.Tx) (err error) {
+		c.Revision, err = eachObject(ctx, tx, func(path string, value []byte) error { return c.add(path, value, keys) })
+		return errors.Join(c.readMembers(tx), err)
+	})
+	if err != nil {
+		return Contents{}, err
 	}
 	slices.Sort(c.Masters)
 	slices.Sort(c.Nodes)
@@ -122,32 +147,33 @@ func (c *Contents) readMembers(tx *bolt.Tx) error {
 // revisionSize is the length of a key in etcd's history: a revision, "_" and a counter. A deletion has one byte more.
 const revisionSize = 8 + 1 + 8
 
-// readObjects goes through etcd's history from the newest change to the oldest, and adds the last state of each key.
-func (c *Contents) readObjects(ctx context.Context, tx *bolt.Tx, keys secretKeys) error {
+// eachObject goes through etcd's history from the newest change to the oldest, and visits the last state of each key
+// below /registry. It returns the newest revision.
+func eachObject(ctx context.Context, tx *bolt.Tx, visit func(path string, value []byte) error) (newest int64, _ error) {
 	history := tx.Bucket([]byte("key"))
 	if history == nil {
-		return errors.New("it has no keys")
+		return 0, errors.New("it has no keys")
 	}
 	seen := map[string]bool{}
 	cursor := history.Cursor()
 	for revision, value := cursor.Last(); revision != nil; revision, value = cursor.Prev() {
 		if ctx.Err() != nil {
-			return context.Cause(ctx)
+			return 0, context.Cause(ctx)
 		}
 		var kv mvccpb.KeyValue
 		if len(revision) < revisionSize || kv.Unmarshal(value) != nil {
-			return fmt.Errorf("the change %x cannot be read", revision)
+			return 0, fmt.Errorf("the change %x cannot be read", revision)
 		}
-		c.Revision = max(c.Revision, int64(binary.BigEndian.Uint64(revision)))
+		newest = max(newest, int64(binary.BigEndian.Uint64(revision)))
 		key := string(kv.Key)
 		if path, isObject := strings.CutPrefix(key, "/registry/"); isObject && !seen[key] && len(revision) == revisionSize {
-			if err := c.add(path, kv.Value, keys); err != nil {
-				return fmt.Errorf("%q: %w", key, err)
+			if err := visit(path, kv.Value); err != nil {
+				return 0, fmt.Errorf("%q: %w", key, err)
 			}
 		}
 		seen[key] = true
 	}
-	return nil
+	return newest, nil
 }
 
 // add counts the object that the API server has stored at a path below /registry.
@@ -157,7 +183,7 @@ func (c *Contents) add(path string, value []byte, keys secretKeys) error {
 	case "secrets":
 		c.Kinds["Secret"]++
 		c.SecretKeys[keyName(value)]++
-		if keys != nil && !keys.canRead(value) {
+		if _, ok := keys.open(value); keys != nil && !ok {
 			c.Unreadable = append(c.Unreadable, name)
 		}
 	case "pods":
@@ -175,6 +201,13 @@ func (c *Contents) add(path string, value []byte, keys secretKeys) error {
 		c.Kinds["Node"]++
 		c.Nodes = append(c.Nodes, node.Name)
 		c.Kubelets[node.Status.NodeInfo.KubeletVersion]++
+	case mutatingWebhooks, validatingWebhooks:
+		obj, err := Decode(value)
+		if err != nil {
+			return err
+		}
+		c.Kinds[obj.GetKind()]++
+		c.Webhooks = append(c.Webhooks, *obj)
 	case "masterleases", "peerserverleases", "ranges": // the API servers' own records
 	default:
 		object, _ := envelope(value) // an encoding that is not known here is no damage

@@ -60,14 +60,13 @@ func keyName(value []byte) string {
 	return name
 }
 
-// canRead reports whether an API server with these keys could read a stored Secret. The name of a key proves nothing:
-// every cluster's first key has the same.
-func (k secretKeys) canRead(value []byte) bool {
+// open returns a stored value in plain, and whether an API server with these keys could read it. The name of a key
+// proves nothing: every cluster's first key has the same.
+func (k secretKeys) open(value []byte) (plain []byte, ok bool) {
 	const nonceSize = 24
 	name, ciphertext := splitEncrypted(value)
 	if k[name] == nil || len(ciphertext) < nonceSize {
-		return !bytes.HasPrefix(value, []byte(encryptedPrefix))
+		return value, !bytes.HasPrefix(value, []byte(encryptedPrefix))
 	}
-	_, ok := secretbox.Open(nil, ciphertext[nonceSize:], (*[nonceSize]byte)(ciphertext), k[name])
-	return ok
+	return secretbox.Open(nil, ciphertext[nonceSize:], (*[nonceSize]byte)(ciphertext), k[name])
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -153,5 +154,66 @@ func TestTimerVerifies(t *testing.T) {
 	_, err = timer.takeAs(t.Context(), noon.Add(time.Hour).Format(nameLayout))
 	if err == nil || !strings.HasPrefix(err.Error(), "m1: no snapshot of etcd was taken: a read through etcd's quorum failed: ") || !slices.Equal(a.held(t), before) {
 		t.Errorf("of an etcd that is not there: %v: %v", err, a.held(t))
+	}
+}
+
+func TestCommandThatOthersCanChangeIsRefused(t *testing.T) {
+	dir := t.TempDir()
+	program, link := filepath.Join(dir, "upload"), filepath.Join(t.TempDir(), "link")
+	write(t, program, nil)
+	if err := errors.Join(os.Symlink(program, link), os.Chmod(dir, 0o755), os.Chmod(filepath.Dir(link), 0o755), onlyOursToChange(link)); err != nil {
+		t.Fatal(err)
+	}
+	for _, open := range []string{program, dir, filepath.Dir(link)} {
+		if err := os.Chmod(open, 0o777); err != nil {
+			t.Fatal(err)
+		}
+		if err := onlyOursToChange(link); err == nil || !strings.Contains(err.Error(), open+":") {
+			t.Errorf("all may write to %s: %v", open, err)
+		}
+		if err := os.Chmod(open, 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// The directory is a link, or a mount, to one that has the files of others.
+func TestPruningLeavesTheFilesOfOthers(t *testing.T) {
+	tiertest.Root(t)
+	for how, place := range map[string]func(from, at string) error{
+		"link": os.Symlink,
+		"mount": func(from, at string) error {
+			return errors.Join(os.Mkdir(at, 0o700), exec.Command("mount", "--bind", from, at).Run())
+		},
+	} {
+		shared, at := layout{dir: t.TempDir()}, filepath.Join(t.TempDir(), "snapshots")
+		if err := place(shared.dir, at); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = exec.Command("umount", at).Run() })
+		others := []string{"etcd-20200101T000000.000Z.db.old", "etcd-manual.db", "notes"}
+		for _, by := range []func(name string){
+			func(name string) {
+				root, _ := os.OpenRoot(at)
+				defer root.Close()
+				prune(root, name)
+			},
+			func(name string) {
+				header := host.Header("test", [][2]string{{"dir", at}, {"name", name}, {"keep", shared.keep()}, {"days", "1"}}...)
+				_, _ = local.Host("m1").Run(t.Context(), host.Script{Text: header + pruneScript + "prune"}.Cmd())
+			},
+		} {
+			names := slices.Clone(others)
+			for minute := range 100 {
+				names = append(names, noon.Add(time.Duration(minute)*time.Minute).Format(nameLayout))
+			}
+			for _, name := range names {
+				write(t, filepath.Join(at, name), nil)
+			}
+			by(names[len(names)-1])
+			if held := shared.held(t); len(held) == len(names) || slices.ContainsFunc(others, func(name string) bool { return !slices.Contains(held, name) }) {
+				t.Errorf("behind a %s, these are left: %v", how, held)
+			}
+		}
 	}
 }

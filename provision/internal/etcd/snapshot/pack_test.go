@@ -20,7 +20,7 @@ func TestOnlyBackupsLeaveTheMaster(t *testing.T) {
 	timer := newTimer(Schedule{
 		Every: time.Hour, Directory: top, Cluster: "prod1",
 		Pack:    []string{"sh", "-c", `umask 077; cat "$0" && echo encrypted >"$2"`, works},
-		Command: []string{"sh", "-c", `cp "$1" "$0"`, handed.dir},
+		Command: []string{"/bin/sh", "-c", `cp "$1" "$0"`, handed.dir},
 	}, noon)
 	timer.layout, timer.spare = a, 0
 

@@ -9,7 +9,9 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/droverctl/drover/provision/host"
@@ -201,12 +203,40 @@ func (t *Timer) copyToDirectory(ctx context.Context, file string) error {
 
 // handToCommand runs the operator's command. Its arguments and its output stay out of the error: they may have secrets.
 func (t *Timer) handToCommand(ctx context.Context, file string) error {
-	_, err := t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: append(slices.Clone(t.schedule.Command), file)})
+	err := onlyOursToChange(t.schedule.Command[0])
+	if err == nil {
+		_, err = t.master.Run(ctx, host.Cmd{Limit: deliveryLimit, Argv: append(slices.Clone(t.schedule.Command), file)})
+	}
 	if exit := (*host.ExitError)(nil); errors.As(err, &exit) {
 		err = fmt.Errorf("exit code %d; run it by hand on %s to see why", exit.Exit, t.master.Name())
 	}
 	if err != nil {
 		return fmt.Errorf("%s did not take %s: %w", t.schedule.Command[0], file, err)
+	}
+	return nil
+}
+
+// onlyOursToChange returns an error if another user than root, or the one that runs this, could replace a program.
+func onlyOursToChange(program string) error {
+	target, err := filepath.EvalSymlinks(program)
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{filepath.Dir(program), target} {
+		for ; ; name = filepath.Dir(name) {
+			info, err := os.Stat(name)
+			if err != nil {
+				return err
+			}
+			owner, mode := info.Sys().(*syscall.Stat_t), info.Mode()
+			shared := mode&0o002 != 0 || mode&0o020 != 0 && owner.Gid != 0
+			if owner.Uid != 0 && int(owner.Uid) != os.Geteuid() || shared && !(mode.IsDir() && mode&os.ModeSticky != 0) {
+				return fmt.Errorf("it is not run as root, because others can change %s: give that to root, and let no other user write to it", name)
+			}
+			if name == filepath.Dir(name) {
+				break
+			}
+		}
 	}
 	return nil
 }

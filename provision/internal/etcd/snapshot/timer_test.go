@@ -39,7 +39,7 @@ func TestTimer(t *testing.T) {
 	copies := layout{dir: filepath.Join(top, "prod1")}
 	timer := newTimer(Schedule{
 		Every: 6 * time.Hour, Directory: top, Cluster: "prod1",
-		Command: []string{"sh", "-c", `echo secret >&2; [ -e "$0" ] && echo "${1##*/}" >>"$0"`, handed},
+		Command: []string{"/bin/sh", "-c", `echo secret >&2; [ -e "$0" ] && echo "${1##*/}" >>"$0"`, handed},
 	}, noon)
 	timer.layout, timer.spare = a, 0
 	tick := func(after time.Duration, takes bool, errs ...string) {

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"k8s.io/client-go/discovery"
@@ -61,9 +62,10 @@ type Client struct {
 	kinds     *kinds // cache of the kinds that the API serves
 	transport *http.Transport
 	// http is for endpoints that are not API objects, such as /readyz.
-	http   *http.Client
-	server string
-	probes probes // cache of the output of failed readiness probes
+	http    *http.Client
+	server  string
+	probes  probes     // cache of the output of failed readiness probes
+	listing sync.Mutex // held by listHosts
 }
 
 // Connect creates a client. It does not connect before the first request.

@@ -13,11 +13,18 @@ import (
 
 // RolledOut returns nil if all pods of each Deployment and DaemonSet are updated and available.
 // Pods on nodes in down are not waited for: their status in the API is outdated, and they are
-// rescheduled only minutes later.
-func (c *Client) RolledOut(ctx context.Context, down []string, keys ...Key) error {
+// rescheduled only minutes later. Nor are pods on nodes that are not among hosts, unless that is nil.
+func (c *Client) RolledOut(ctx context.Context, hosts, down []string, keys ...Key) error {
 	var bad []string
 	for _, k := range keys {
+		down := down
 		why, err := c.rollout(ctx, k, down)
+		if err == nil && why != "" && hosts != nil {
+			if others := c.unreadyElsewhere(ctx, k, slices.Concat(hosts, down)); len(others) > 0 {
+				down = slices.Concat(down, others)
+				why, err = c.rollout(ctx, k, down)
+			}
+		}
 		switch {
 		case apierrors.IsNotFound(err):
 			bad = append(bad, k.String()+" is absent")
@@ -30,6 +37,35 @@ func (c *Client) RolledOut(ctx context.Context, down []string, keys ...Key) erro
 	return notReady(bad)
 }
 
+// unreadyElsewhere returns the nodes, other than hosts, on which a pod of k is not ready. After an error there are none.
+func (c *Client) unreadyElsewhere(ctx context.Context, k Key, hosts []string) (nodes []string) {
+	pods, _ := c.listUnready(ctx, "", k)
+	for _, p := range pods {
+		if node := placeOf(&p); node != "" && !slices.Contains(hosts, node) && !slices.Contains(nodes, node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// placeOf returns the node that a pod is on or, as that of a DaemonSet, is made for; otherwise "".
+func placeOf(p *corev1.Pod) string {
+	if a := p.Spec.Affinity; p.Spec.NodeName == "" && a != nil && a.NodeAffinity != nil && a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil {
+		for _, term := range a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms {
+			if f := term.MatchFields; len(f) == 1 && f[0].Operator == corev1.NodeSelectorOpIn && len(f[0].Values) == 1 {
+				return f[0].Values[0]
+			}
+		}
+	}
+	return p.Spec.NodeName
+}
+
+// owns reports whether a pod that the selector of the Deployment or DaemonSet k matches is k's. Others may use the same labels.
+func (k Key) owns(p *corev1.Pod) bool {
+	owner := metav1.GetControllerOf(p)
+	return owner == nil || owner.Name == k.Name || owner.Name == k.Name+"-"+p.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+}
+
 // rollout says what the rollout of k still lacks. It is empty if the rollout is complete.
 func (c *Client) rollout(ctx context.Context, k Key, down []string) (string, error) {
 	switch k.Kind {
@@ -38,7 +74,7 @@ func (c *Client) rollout(ctx context.Context, k Key, down []string) (string, err
 		if err != nil {
 			return "", err
 		}
-		lost, err := c.podsOnUnreachable(ctx, k.Namespace, d.Spec.Selector, down)
+		lost, err := c.podsOnUnreachable(ctx, k, d.Spec.Selector, down)
 		if err != nil {
 			return "", err
 		}
@@ -48,7 +84,7 @@ func (c *Client) rollout(ctx context.Context, k Key, down []string) (string, err
 		if err != nil {
 			return "", err
 		}
-		lost, err := c.podsOnUnreachable(ctx, k.Namespace, d.Spec.Selector, down)
+		lost, err := c.podsOnUnreachable(ctx, k, d.Spec.Selector, down)
 		if err != nil {
 			return "", err
 		}
@@ -67,7 +103,7 @@ type unreachablePods struct {
 	unschedulable int32
 }
 
-func (c *Client) podsOnUnreachable(ctx context.Context, namespace string, selector *metav1.LabelSelector, down []string) (unreachablePods, error) {
+func (c *Client) podsOnUnreachable(ctx context.Context, k Key, selector *metav1.LabelSelector, down []string) (unreachablePods, error) {
 	var l unreachablePods
 	if len(down) == 0 {
 		return l, nil
@@ -89,11 +125,14 @@ func (c *Client) podsOnUnreachable(ctx context.Context, namespace string, select
 	if err != nil {
 		return l, err
 	}
-	pods, err := c.typed.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: of.String()})
+	pods, err := c.typed.CoreV1().Pods(k.Namespace).List(ctx, metav1.ListOptions{LabelSelector: of.String()})
 	if err != nil {
 		return l, err
 	}
 	for _, p := range pods.Items {
+		if !k.owns(&p) {
+			continue
+		}
 		if l.nodes > 0 && isUnschedulable(p) {
 			l.unschedulable++
 		}

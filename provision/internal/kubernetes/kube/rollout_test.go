@@ -1,12 +1,14 @@
 package kube
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
 func TestRolledOutOfARealServer(t *testing.T) {
@@ -14,11 +16,11 @@ func TestRolledOutOfARealServer(t *testing.T) {
 	namespace(t, c, "rollout")
 	obj := object(t, strings.ReplaceAll(deployment, "%NS%", "rollout"))
 	key := KeyOf(obj)
-	wantNotReady(t, c.RolledOut(t.Context(), nil, key), "Deployment rollout/dns is absent")
+	wantNotReady(t, c.RolledOut(t.Context(), nil, nil, key), "Deployment rollout/dns is absent")
 	if err := c.Apply(t.Context(), obj); err != nil {
 		t.Fatal(err)
 	}
-	wantNotReady(t, c.RolledOut(t.Context(), nil, key), "Deployment rollout/dns has not been processed by its controller yet")
+	wantNotReady(t, c.RolledOut(t.Context(), nil, nil, key), "Deployment rollout/dns has not been processed by its controller yet")
 	deployments := c.typed.AppsV1().Deployments("rollout")
 	d, err := deployments.Get(t.Context(), "dns", metav1.GetOptions{})
 	if err != nil {
@@ -28,7 +30,7 @@ func TestRolledOutOfARealServer(t *testing.T) {
 	if _, err := deployments.UpdateStatus(t.Context(), d, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	wantNotReady(t, c.RolledOut(t.Context(), nil, key))
+	wantNotReady(t, c.RolledOut(t.Context(), nil, nil, key))
 }
 
 func TestRolloutInWords(t *testing.T) {
@@ -130,8 +132,32 @@ func TestLostPodsOfARealServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	of := &metav1.LabelSelector{MatchLabels: map[string]string{"app": "dns"}}
-	got, err := c.podsOnUnreachable(t.Context(), "lost", of, []string{"lost-1", "never-was"})
+	got, err := c.podsOnUnreachable(t.Context(), Key{Kind: "DaemonSet", Namespace: "lost"}, of, []string{"lost-1", "never-was"})
 	if want := (unreachablePods{nodes: 1, pods: 2, available: 1, unschedulable: 1}); err != nil || got != want {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+}
+
+// Neither a pod on a node that the inventory lacks holds a rollout up, nor one of others that has the same labels.
+func TestRolloutCountsOwnPodsOnOwnHosts(t *testing.T) {
+	c := admin(t)
+	obj := halfRolledOut(t, c, "strangers")
+	labels, _, _ := unstructured.NestedStringMap(obj.Object, "spec", "selector", "matchLabels")
+	add := func(name, owner, node string) {
+		pod := &corev1.Pod{Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "c", Image: "c"}}}, ObjectMeta: metav1.ObjectMeta{
+			Name: name, Labels: maps.Clone(labels),
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: owner + "-1", UID: "1", Controller: new(true)}},
+		}}
+		pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "1"
+		if _, err := c.typed.CoreV1().Pods("strangers").Create(t.Context(), pod, metav1.CreateOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	add("of-others", "cache", "stranger")
+	wantNotReady(t, c.RolledOut(t.Context(), []string{"n1"}, nil, KeyOf(obj)), "Deployment strangers/dns has 1 of 2 pods available")
+	add("own", "dns", "stranger")
+	wantNotReady(t, c.RolledOut(t.Context(), []string{"n1"}, nil, KeyOf(obj)))
+	if c.RolledOut(t.Context(), []string{"n1", "stranger"}, nil, KeyOf(obj)) == nil {
+		t.Error("a pod on a host of the inventory is not waited for")
 	}
 }

@@ -47,7 +47,7 @@ func (c *Client) listUnready(ctx context.Context, node string, keys ...Key) ([]c
 			return out, fmt.Errorf("list the pods of %s: %w", k, err)
 		}
 		for i := range pods.Items {
-			if p := &pods.Items[i]; podTrouble(p) != "" && (node == "" || p.Spec.NodeName == node) {
+			if p := &pods.Items[i]; k.owns(p) && podTrouble(p) != "" && (node == "" || p.Spec.NodeName == node) {
 				out = append(out, *p)
 			}
 		}

@@ -38,7 +38,7 @@ func TestTroubled(t *testing.T) {
 	c := admin(t)
 	obj := halfRolledOut(t, c, "trouble")
 	const rollout = "Deployment trouble/dns has 1 of 2 pods available"
-	wantNotReady(t, c.RolledOut(t.Context(), nil, KeyOf(obj)), rollout)
+	wantNotReady(t, c.RolledOut(t.Context(), nil, nil, KeyOf(obj)), rollout)
 
 	label := func(p *corev1.Pod) {
 		t.Helper()
@@ -52,9 +52,9 @@ func TestTroubled(t *testing.T) {
 	making := noImage.DeepCopy()
 	making.ContainerStatuses[0].State.Waiting.Reason = "ContainerCreating"
 	label(pod(t, c, "trouble", "making", *making))
-	wantNotReady(t, c.RolledOut(t.Context(), nil, KeyOf(obj)), rollout)
+	wantNotReady(t, c.RolledOut(t.Context(), nil, nil, KeyOf(obj)), rollout)
 	label(pod(t, c, "trouble", "stuck", noImage))
-	wantNotReady(t, c.RolledOut(t.Context(), nil, KeyOf(obj)), rollout+": pod trouble/stuck is not Ready: container c ImagePullBackOff: no such image")
+	wantNotReady(t, c.RolledOut(t.Context(), nil, nil, KeyOf(obj)), rollout+": pod trouble/stuck is not Ready: container c ImagePullBackOff: no such image")
 
 	got, err := c.UnreadyPods(t.Context(), "", KeyOf(obj))
 	want := []UnreadyPod{
@@ -103,13 +103,13 @@ func TestRolloutNamesPodsThatAreNotReady(t *testing.T) {
 	}
 	const rollout = "Deployment unready/dns has 1 of 2 pods available"
 	add("new", 0)
-	wantNotReady(t, c.RolledOut(t.Context(), nil, KeyOf(obj)), rollout)
+	wantNotReady(t, c.RolledOut(t.Context(), nil, nil, KeyOf(obj)), rollout)
 	add("old", time.Minute)
 	old := ": pod unready/old on kube-node-2 is not Ready: container c is running, but its readiness probe fails: BIRD is not ready: BGP not established with 10.92.0.5"
-	wantNotReady(t, c.RolledOut(t.Context(), nil, KeyOf(obj)), rollout+old)
+	wantNotReady(t, c.RolledOut(t.Context(), nil, nil, KeyOf(obj)), rollout+old)
 	add("another", time.Minute)
 	add("one-too-many", time.Minute) // too many to name: they may still start
-	wantNotReady(t, c.RolledOut(t.Context(), nil, KeyOf(obj)), rollout)
+	wantNotReady(t, c.RolledOut(t.Context(), nil, nil, KeyOf(obj)), rollout)
 }
 
 // The log is that of the failing container's last run. Without a node the log cannot be read; a

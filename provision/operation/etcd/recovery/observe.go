@@ -8,13 +8,17 @@ import (
 	"slices"
 	"sync"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/checks/connectivity"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
+	"github.com/droverctl/drover/provision/internal/etcd/backup"
 	"github.com/droverctl/drover/provision/internal/fleet"
+	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/operation"
 	"github.com/droverctl/drover/provision/operation/etcd/recovery/restore"
 )
@@ -29,6 +33,9 @@ type planner struct {
 	// pods are the pods on each host that has joined, and podErrs the errors of the others. They are read for a restore.
 	pods    map[string][]restore.Pod
 	podErrs map[string]error
+	// webhooks are the admission webhooks in the data that the cluster goes on with, unless webhooksErr is set.
+	webhooks    []kube.Webhook
+	webhooksErr error
 }
 
 // gone is a master that was not reached, with any sign that it still runs.
@@ -50,8 +57,31 @@ func (o Operation) Observe(ctx context.Context, r *observed.Reader, s *observed.
 		})
 		p.pods, p.podErrs = observed.Each(r, joined, func(h fleet.Reader) ([]restore.Pod, error) { return restore.Pods(ctx, h) })
 	}
+	p.webhooks, p.webhooksErr = o.readWebhooks(ctx, r)
 	all.Wait()
 	return p, nil
+}
+
+// readWebhooks returns the webhooks of the backup, or else of a member of etcd. The API is down.
+func (o Operation) readWebhooks(ctx context.Context, r *observed.Reader) ([]kube.Webhook, error) {
+	if o.From != nil {
+		return kube.WebhooksOf(o.From.contents.Webhooks)
+	}
+	var configurations []unstructured.Unstructured
+	for _, dir := range backup.WebhookDirs() {
+		values, err := r.Stored(ctx, o.Survivor, dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, value := range values {
+			obj, err := backup.Decode(value)
+			if err != nil {
+				return nil, err
+			}
+			configurations = append(configurations, *obj)
+		}
+	}
+	return kube.WebhooksOf(configurations)
 }
 
 // findGone returns the masters at whose addresses no host of the inventory was reached.

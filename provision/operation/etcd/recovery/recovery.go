@@ -18,6 +18,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/resource"
+	"github.com/droverctl/drover/provision/internal/core/steps/webhooks"
 	"github.com/droverctl/drover/provision/internal/etcd/backup"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/listing"
@@ -37,6 +38,8 @@ type Operation struct {
 	CAFingerprint string
 	// PoweredOff is the operator's word that the lost masters do not run, where only a firewall may be answering.
 	PoweredOff bool
+	// SetWebhooksAside keeps admission webhooks that fail closed from refusing the writes to the API.
+	SetWebhooksAside bool
 	// Began is when the command was given.
 	Began time.Time
 }
@@ -80,6 +83,9 @@ func (o Operation) command() string {
 	}
 	if o.PoweredOff {
 		words = append(words, "--powered-off")
+	}
+	if o.SetWebhooksAside {
+		words = append(words, webhooks.Flag)
 	}
 	return "`" + strings.Join(words, " ") + "`"
 }
@@ -173,7 +179,14 @@ func (o planner) Plan(in operation.Input) (*operation.Proposal, error) {
 	}
 	serves := r.serves(started)
 	deleted := r.nodesDeleted(serves.Item().ID)
-	r.p.Add(begun, data, serves, deleted, r.finished(deleted.ID))
+	finished := r.finished(deleted.ID)
+	if o.SetWebhooksAside {
+		deleted.Needs, finished.Needs = []plan.ID{webhooks.AsideID}, []plan.ID{webhooks.BackID}
+		r.p.Add(webhooks.Aside(r.survivor.Name, serves.Item().ID), webhooks.Back(deleted.ID))
+	} else {
+		r.p.PastWebhooks = r.pastWebhooks()
+	}
+	r.p.Add(begun, data, serves, deleted, finished)
 	return r.p, nil
 }
 

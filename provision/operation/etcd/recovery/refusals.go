@@ -63,8 +63,11 @@ func (r *recovering) check() error {
 // and silent.
 func (r *recovering) checkLost() error {
 	if r.hasQuorum() && !r.dropsSide() {
-		return diag.WithFix(fmt.Errorf("etcd has its quorum (%s), so there is nothing to recover", r.etcd.Status.Quorum()),
-			"`drover node remove NAME --unreachable` removes a master that is gone, and `drover node replace NAME` replaces it")
+		fix := "`drover node remove NAME --unreachable` removes a master that is gone, and `drover node replace NAME` replaces it"
+		if r.From != nil {
+			fix = "`drover backup restore FILE --namespace NAME` brings back what was deleted; `drover help restore` has the steps that put the whole cluster back"
+		}
+		return diag.WithFix(fmt.Errorf("etcd has its quorum (%s), so there is nothing to recover", r.etcd.Status.Quorum()), fix)
 	}
 	for _, name := range r.Lost {
 		probe, reached := r.in.Observed.Probes[name]

@@ -13,6 +13,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
+	"github.com/droverctl/drover/provision/internal/core/steps/webhooks"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 	"github.com/droverctl/drover/provision/plan"
@@ -193,6 +194,9 @@ func (r *recovering) nodesDeleted(needs ...plan.ID) resource.Step {
 // finished returns the step that lets other commands change the cluster again.
 func (r *recovering) finished(needs ...plan.ID) resource.Step {
 	return resource.Once(plan.NewID(r.survivor.Name, "recovery", "finished"), nil, plan.State{"recorded": "yes"}, needs, func(ctx context.Context, w resource.Env) error {
+		if err := webhooks.PutBack(ctx, w.Cluster); err != nil { // a run that was killed may have had the flag
+			return err
+		}
 		return r.write(ctx, w, false)
 	})
 }

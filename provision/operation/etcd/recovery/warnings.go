@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/core/identity"
+	"github.com/droverctl/drover/provision/internal/core/steps/webhooks"
 	"github.com/droverctl/drover/provision/internal/core/versions"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
 	"github.com/droverctl/drover/provision/internal/pki"
@@ -32,6 +34,7 @@ func (r *recovering) warn() {
 	} else {
 		r.warnOfBackup()
 	}
+	r.warnOfWebhooks()
 	if names := r.running(); len(names) > 0 {
 		r.warnf("%s: stopped, with etcd's data kept. After `drover reset %s`, `drover apply` lets them join", strings.Join(names, ", "), strings.Join(names, " "))
 	}
@@ -55,6 +58,27 @@ func (r *recovering) warn() {
 	} else if missed := slices.Sorted(maps.Keys(r.in.Unreachable)); len(missed) > 0 {
 		r.warnf("the load balancers of %s keep the former masters: run `drover apply` when these hosts are back", listing.Short(missed, mostNamed))
 	}
+}
+
+// warnOfWebhooks names the admission webhooks that may refuse the recovery's writes.
+func (r *recovering) warnOfWebhooks() {
+	switch names := webhooks.Names(r.webhooks, webhooks.InTheWay); {
+	case r.SetWebhooksAside:
+		if all := webhooks.Names(r.webhooks, webhooks.FailClosed); all != "" {
+			r.warnf("these webhooks are not asked about the writes of drover and the control plane during the recovery: %s", all)
+		}
+	case r.webhooksErr != nil:
+		r.warnf("%s", diag.FixInline.Join("the admission webhooks could not be read, and one that fails closed may stop the recovery: "+r.webhooksErr.Error(), r.pastWebhooks()))
+	case names != "":
+		r.warnf("%s", diag.FixInline.Join("these admission webhooks fail closed, and stop the recovery unless their pods answer: "+names, r.pastWebhooks()))
+	}
+}
+
+// pastWebhooks returns the fix for a webhook that does not answer.
+func (r *recovering) pastWebhooks() string {
+	o := r.Operation
+	o.SetWebhooksAside = true
+	return o.command() + " goes on without asking them, and leaves them as they were"
 }
 
 // warnOfBackup names what the restore takes back.

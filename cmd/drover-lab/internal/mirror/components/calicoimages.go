@@ -88,10 +88,7 @@ func kubeControllersImage(w *work) oci.Spec {
 
 // calicoNodeImage is a Debian root with Calico's program, services and templates.
 func calicoNodeImage(ctx context.Context, w *work) (oci.Spec, error) {
-	w.say("Debian root of calico/node")
-	root, base := w.scratch("root.tar"), w.scratch("base.tar")
-	err := debian.Bootstrap(ctx, root, debian.Options{
-		Suite: debian.Bookworm, Log: log{w.say},
+	base, err := w.debianRoot(ctx, debian.Options{
 		Packages: []string{
 			"bird", "ca-certificates", "conntrack", "ipset", "iproute2", "iptables", "kmod", "nftables", "procps", "runit",
 		},
@@ -105,15 +102,6 @@ func calicoNodeImage(ctx context.Context, w *work) (oci.Spec, error) {
 		},
 	})
 	if err != nil {
-		return oci.Spec{}, err
-	}
-	// Containers get a /dev of their own, and unpacking device nodes takes a
-	// privilege that a lab's hosts need not have.
-	err = tree.Filter(base, root, func(name string) bool { return strings.HasPrefix(name, "dev/") })
-	if err != nil {
-		return oci.Spec{}, err
-	}
-	if err := os.Remove(root); err != nil {
 		return oci.Spec{}, err
 	}
 	entries, err := calicoNodeFiles(w)

@@ -160,7 +160,7 @@ func TestNextPatchOnlyByName(t *testing.T) {
 	versions := map[string]string{}
 	for _, s := range usual {
 		versions[s.Set] = "v" + s.Version
-		if strings.HasPrefix(s.Set, nextPatch) || s.Set == "kubeadm" {
+		if strings.HasPrefix(s.Set, nextPatch) || s.Set == "kubeadm" || s.Set == "conformance" {
 			t.Errorf("%s is selected by default", s.Set)
 		}
 	}

@@ -64,7 +64,11 @@ func recipes(files fs.FS) ([]recipe, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append(all, images...), nil
+	conformance, err := conformanceSet(files) // last, so that the registry serves its agnhost in place of the plain one
+	if err != nil {
+		return nil, err
+	}
+	return append(append(all, images...), conformance), nil
 }
 
 // moduleSet returns the base recipe for a set that is compiled from the tool directives in NAME.mod. The set's

@@ -41,7 +41,7 @@ func (r recipe) versionsOf(component string) (versions []string) {
 		return []string{r.version}
 	}
 	for _, image := range r.images { // pause has no release file
-		if tag, ok := strings.CutPrefix(image, "registry.k8s.io/"+component+":"); ok {
+		if tag, ok := strings.CutPrefix(image, "registry.k8s.io/pause:"); ok && component == "pause" {
 			versions = append(versions, tag)
 		}
 	}

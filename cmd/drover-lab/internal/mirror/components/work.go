@@ -15,6 +15,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/droverctl/drover/cmd/drover-lab/internal/machine/debian"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components/internal/gotool"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components/internal/oci"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/mirror/components/internal/tree"
@@ -183,6 +184,21 @@ func (w *work) published(component string) error {
 		File: rel, SHA256: digest, Size: size,
 	})
 	return nil
+}
+
+// debianRoot makes a root file system of Debian 12 with the packages and hooks of o, and returns its tar archive.
+func (w *work) debianRoot(ctx context.Context, o debian.Options) (string, error) {
+	w.say("a Debian root for images")
+	root, base := w.scratch("root.tar"), w.scratch("base.tar")
+	o.Suite, o.Log = debian.Bookworm, log{w.say}
+	if err := debian.Bootstrap(ctx, root, o); err != nil {
+		return "", err
+	}
+	// Containers get a /dev of their own, and unpacking device nodes takes a privilege that a lab's hosts need not have.
+	if err := tree.Filter(base, root, func(name string) bool { return strings.HasPrefix(name, "dev/") }); err != nil {
+		return "", err
+	}
+	return base, os.Remove(root)
 }
 
 // image assembles and records an image, under each of its names.

@@ -33,6 +33,8 @@ type Build struct {
 	LDFlags  string   `json:"ldflags,omitempty"`
 	Tags     string   `json:"tags,omitempty"`
 	CGO      bool     `json:"cgo,omitempty"`
+	// Test builds the packages' tests instead, each into PACKAGE.test.
+	Test bool `json:"test,omitempty"`
 }
 
 // Toolchain is the go command in PATH.
@@ -95,7 +97,11 @@ type Go struct {
 // Build compiles the packages that b selects from the module in dir, and writes one binary per command to
 // the directory out. It returns the number of packages that had to be compiled.
 func (g Go) Build(ctx context.Context, dir, out string, b Build) (int, error) {
-	args := []string{"build", "-v", "-trimpath", "-buildvcs=false", "-ldflags=" + b.LDFlags}
+	args := []string{"build", "-v"}
+	if b.Test {
+		args = []string{"test", "-c", "-vet=off"}
+	}
+	args = append(args, "-trimpath", "-buildvcs=false", "-ldflags="+b.LDFlags)
 	if strings.HasPrefix(b.LDFlags, "-s -w") { // DWARF would be stripped; omitting it saves 10% of the compile time
 		args = append(args, "-gcflags=all=-dwarf=false")
 	}
