@@ -55,6 +55,7 @@ type Cluster struct {
 	PuppetDB    PuppetDB    `json:"puppetdb,omitzero"`
 	Puppet      Puppet      `json:"puppet"`
 	BigIPs      []BigIP     `json:"bigips"`
+	Namespaces  []Namespace `json:"namespaces,omitempty"`
 	KubeMasters []Host      `json:"kube_masters"`
 	KubeNodes   []Host      `json:"kube_nodes"`
 

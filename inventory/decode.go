@@ -3,6 +3,7 @@ package inventory
 import (
 	"fmt"
 	"math"
+	"strings"
 
 	"github.com/droverctl/drover/inventory/diag"
 )
@@ -59,6 +60,8 @@ func (d *decoder) blocks(f *block) {
 			decodePuppetDB(b, &c.PuppetDB)
 		case puppetSpec.kind:
 			decodePuppet(b, &c.Puppet)
+		case namespaceSpec.kind:
+			c.Namespaces = append(c.Namespaces, decodeNamespace(b))
 		case bigipSpec.kind:
 			c.BigIPs = append(c.BigIPs, decodeBigIP(b))
 		case string(RoleMaster):
@@ -137,6 +140,12 @@ func decodeBigIP(b *block) BigIP {
 	b.address("peer_address", &f5.PeerAddress)
 	number(b, "as_number", &f5.ASNumber, asNumbers)
 	b.secret("password", &f5.Password)
+	if strings.Contains(f5.Password.Reveal(), "?") {
+		b.d.report(diag.Problem{
+			Code: CodeModelled, At: b.where.At("password").Ptr(),
+			Summary: "the BGP password of " + b.title + " has a question mark, which is the help key of the BIG-IP's routing shell", Fix: "choose a password without one",
+		})
+	}
 	b.flag("no_password", &f5.NoPassword)
 	if f5.NoPassword && f5.Password.IsSet() {
 		b.d.report(diag.Problem{

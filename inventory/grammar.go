@@ -18,7 +18,7 @@ var rootSpec = blockSpec{blocks: []blockSpec{
 	etcdSpec, runcSpec, cniSpec, pauseSpec,
 	containerdSpec, kubeletSpec, kubeProxySpec,
 	apiServerSpec, controllerManagerSpec, schedulerSpec,
-	corednsSpec, calicoSpec, bigipSpec, capacitySpec, preflightSpec, protectionsSpec, packagesSpec,
+	corednsSpec, calicoSpec, bigipSpec, namespaceSpec, capacitySpec, preflightSpec, protectionsSpec, packagesSpec,
 	puppetSpec, puppetdbSpec, hostSpec(RoleMaster), hostSpec(RoleNode),
 }}
 

@@ -28,6 +28,9 @@ type Services struct {
 	URLs []string `json:"urls"`
 	// CA has certificates in PEM: the CAs of the management API's certificate, or that certificate itself.
 	CA string `json:"ca"`
+	// KeepClientAddresses has the clients whose answers pass the BIG-IP. It is nil if the inventory is silent on that.
+	KeepClientAddresses []netip.Prefix `json:"keep_client_addresses,omitzero"`
+	MaxVirtualServers   int            `json:"max_virtual_servers"` // of the cluster
 	// Members and DefaultClass are the same in all blocks of an inventory.
 	Members      Members `json:"members"`
 	DefaultClass bool    `json:"default_class"` // Services without a loadBalancerClass are served too
@@ -95,6 +98,9 @@ var servicesSpec = blockSpec{
 			help: "In PEM, the CA of the management API's certificate, or that certificate itself: of a pair, those of both units."},
 		{name: "urls", example: `["https://10.80.0.5", "https://10.80.0.6"]`, unset: "`https://` and `peer_address`",
 			help: "Where the masters reach the management API. A pair has one for each unit."},
+		{name: "keep_client_addresses", example: `["198.51.100.0/24"]`, unset: "none",
+			help: "The networks of clients to which the hosts route through this BIG-IP. Pods behind `externalTrafficPolicy: Local` see their addresses."},
+		{name: "max_virtual_servers", example: `10000`, help: "How many virtual servers the cluster may have on this BIG-IP."},
 		{name: "members", example: `"pods"`,
 			help: "What the pools consist of: the pods, or the nodes with their node ports. It is the same for all BIG-IPs."},
 		{name: "default_class", example: `true`,
@@ -107,13 +113,18 @@ type servicesBlock struct{ *block }
 
 // decodeServices decodes the services block of the BIG-IP with this peer address.
 func decodeServices(b servicesBlock, peer netip.Addr) *Services {
-	s := &Services{Where: b.where, Members: MembersPods, DefaultClass: true, URLs: []string{"https://" + peer.String()}}
+	s := &Services{Where: b.where, Members: MembersPods, DefaultClass: true, MaxVirtualServers: 5000, URLs: []string{"https://" + peer.String()}}
 	b.partition("partition", &s.Partition)
 	b.text("user", &s.User)
 	b.secret("password", &s.Password)
 	b.addressRanges("addresses", &s.Addresses)
 	b.certificates("ca", &s.CA)
 	b.managementURLs("urls", &s.URLs)
+	kept := []netip.Prefix{}
+	if b.cidrs("keep_client_addresses", &kept); b.where.Written("keep_client_addresses") {
+		s.KeepClientAddresses = kept
+	}
+	number(b.block, "max_virtual_servers", &s.MaxVirtualServers, atLeastOne)
 	choice(b.block, "members", &s.Members, MembersPods, MembersNodes)
 	b.flag("default_class", &s.DefaultClass)
 	return s

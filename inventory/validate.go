@@ -20,6 +20,7 @@ func (d validator) validate() {
 	d.checkCertnames(c)
 	d.checkNetworks(c)
 	d.checkServices(c)
+	d.checkNamespaces(c)
 	d.checkBlockSize(c)
 	d.checkPinned(c) // cluster.masters against the kube_master blocks
 	d.checkReflectors(c)

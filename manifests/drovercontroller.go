@@ -27,6 +27,8 @@ const (
 
 	// LoadBalancerSecret is the Secret in kube-system that has the settings of the load balancer loop.
 	LoadBalancerSecret = "drover-bigip-services"
+	// LoadBalancerRests is the ConfigMap in kube-system in which that loop notes freed addresses.
+	LoadBalancerRests = "drover-bigip-freed-addresses"
 	// LoadBalancerGate is the readiness gate that new pods get in namespaces whose LoadBalancerLabel is "true".
 	LoadBalancerGate  = "drover.io/bigip-ready"
 	LoadBalancerLabel = "drover.io/bigip-readiness-gate"

@@ -9,9 +9,9 @@ type LoadBalancerLoop struct {
 // policy is left out before Kubernetes 1.36, which is the first to serve that kind by default.
 func (l LoadBalancerLoop) Objects() ([]Object, error) {
 	return objects("drover-loadbalancer.yaml", struct {
-		User, Secret, Label, Gate string
-		Policy                    bool
+		User, Secret, Rests, Label, Gate string
+		Policy                           bool
 	}{
-		ControllerUser, LoadBalancerSecret, LoadBalancerLabel, LoadBalancerGate, HasMutatingPolicies(l.Kubernetes),
+		ControllerUser, LoadBalancerSecret, LoadBalancerRests, LoadBalancerLabel, LoadBalancerGate, HasMutatingPolicies(l.Kubernetes),
 	})
 }

@@ -24,6 +24,8 @@ type CheckReport struct {
 	Unseen []string
 	// Faults lists what harms the cluster without being a difference in Plan, each with its fix.
 	Faults []string
+	// Warnings lists what is wrong with Services of type LoadBalancer and is not for `drover apply` to end.
+	Warnings []string
 	// Fixes says what to do about the differences in Plan that `drover apply` does not end.
 	Fixes map[plan.ID]string
 	// Waiting describes the upgrades and BGP passwords that the inventory asks for but `drover apply` leaves.
@@ -51,6 +53,7 @@ func Check(ctx context.Context, c *inventory.Cluster, o Options) (CheckReport, e
 	if p != nil {
 		r.Plan, r.Unreachable, r.Unseen, r.Waiting = p.Plan, maps.Clone(p.Unreachable), p.Unseen, p.Waiting
 		r.Faults, r.Fixes = p.found.Faults, p.found.FailingFixes(p.Plan)
+		r.Warnings = append(p.found.State.API.Balancing.Warnings(), p.found.State.API.Balancing.Unserved()...)
 		for _, name := range slices.Sorted(maps.Keys(p.Unreachable)) {
 			if why := p.found.State.LeftOut(name); why != nil && (why.Copy == nil || why.Copy.Sure) { // else it may be the member
 				r.LeftOut = append(r.LeftOut, why.Error())

@@ -35,19 +35,21 @@ run drover -i examples/lab status
 (umask 077 && drover -i examples/lab kubeconfig - --for 720h >/var/lib/drover-lab/lab/kubeconfig)
 run drover-lab --lab lab kubectl get nodes -o wide
 
-step "4. Ask a web server in the cluster, as a client behind BIG-IP f5-a"
+step "4. Ask a Service of type LoadBalancer, as a client behind BIG-IP f5-a"
 hello() { drover-lab --lab lab kubectl --namespace default "$@"; }
 if ! hello get deployment hello >/dev/null 2>&1; then
   run drover-lab --lab lab kubectl create deployment hello --replicas 2 \
     --image registry.k8s.io/e2e-test-images/agnhost:2.66.1 -- /agnhost netexec --http-port=80
 fi
 if ! hello get service hello >/dev/null 2>&1; then
-  run drover-lab --lab lab kubectl expose deployment hello --port 80
+  run drover-lab --lab lab kubectl expose deployment hello --port 80 --type LoadBalancer
 fi
 run drover-lab --lab lab kubectl rollout status deployment hello --timeout 3m
-address=$(hello get service hello -o 'jsonpath={.spec.clusterIP}')
+run drover-lab --lab lab kubectl wait service hello --for 'jsonpath={.status.loadBalancer.ingress}' --timeout 1m
+address=$(hello get service hello -o 'jsonpath={.status.loadBalancer.ingress[0].ip}')
 run drover-lab --lab lab router f5-a show ip route bgp
-echo "The BIG-IP has learned by BGP where the cluster's addresses are. The client asks for $address:"
+run drover -i examples/lab bigip services
+echo "The BIG-IP has learned by BGP where the pods are, and has a virtual server for them. The client asks $address:"
 run drover-lab --lab lab ssh f5-a-client curl --silent --show-error --retry 10 --retry-all-errors --max-time 5 "http://$address/hostname"
 echo
 

@@ -60,6 +60,14 @@ bigip "f5-a" {
     user   = "root"
     become = "none"
   }
+
+  services { # of type LoadBalancer
+    partition = "lab"
+    user      = "drover"
+    password  = "only-for-the-lab"
+    addresses = ["203.0.113.10-203.0.113.19"]
+    ca        = file("bigip-ca.crt")
+  }
 }
 
 bigip "f5-b" {
@@ -71,6 +79,14 @@ bigip "f5-b" {
   ssh { # a BIG-IP's routing shell is root's
     user   = "root"
     become = "none"
+  }
+
+  services { # of type LoadBalancer
+    partition = "lab"
+    user      = "drover"
+    password  = "only-for-the-lab"
+    addresses = ["203.0.113.20-203.0.113.29"]
+    ca        = file("bigip-ca.crt")
   }
 }
 

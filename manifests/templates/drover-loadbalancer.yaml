@@ -26,6 +26,7 @@ metadata:
   namespace: kube-system
 rules:
 - {apiGroups: [""], resources: [secrets], resourceNames: ["{{.Secret}}"], verbs: [list, watch]}
+- {apiGroups: [""], resources: [configmaps], resourceNames: ["{{.Rests}}"], verbs: [get, patch]}
 # There is no such Lease. By asking for it, the controller learns whether it has this role.
 - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: ["{{.Secret}}"], verbs: [get]}
 ---
@@ -37,6 +38,13 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: "drover:controller:load-balancer"}
 subjects:
 - {apiGroup: rbac.authorization.k8s.io, kind: User, name: "{{.User}}"}
+---
+# The controller writes its data.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: "{{.Rests}}"
+  namespace: kube-system
 {{- if .Policy}}
 ---
 # The API server evaluates this itself: no webhook can keep pods from being created.

@@ -47,6 +47,48 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "{{.Role}}"}
 subjects:
 - {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:nodes"}
+---
+# Calico's roles let its tokens change the status of every pod and Node, and each host has such tokens. Addresses and
+# labels there steer the traffic of Services. A token that names no host may change only annotations, and none gets a token that
+# names another host.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: drover-calico-own-host
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - {apiGroups: [""], apiVersions: [v1], resources: [pods/status, nodes/status], operations: [UPDATE], scope: "*"}
+    - {apiGroups: [""], apiVersions: [v1], resources: [serviceaccounts/token], operations: [CREATE], scope: Namespaced}
+  matchConditions:
+  - name: by-calico
+    expression: "request.userInfo.username in ['system:serviceaccount:kube-system:calico-node', 'system:serviceaccount:kube-system:calico-cni-plugin']"
+  variables:
+  - name: host
+    expression: >-
+      has(request.userInfo.extra) && 'authentication.kubernetes.io/node-name' in request.userInfo.extra
+      ? request.userInfo.extra['authentication.kubernetes.io/node-name'][0] : ''
+  validations:
+  - expression: >-
+      request.resource.resource == 'serviceaccounts'
+      ? !has(object.spec.boundObjectRef) || object.spec.boundObjectRef.kind == 'Node' && object.spec.boundObjectRef.name == variables.host
+      : variables.host != ''
+      ? variables.host == (request.resource.resource == 'nodes' ? oldObject.metadata.name : oldObject.spec.?nodeName.orValue(''))
+      : object.status == oldObject.status && object.metadata.?labels.orValue({}) == oldObject.metadata.?labels.orValue({})
+    reason: Forbidden
+    message: "Calico may change only the pods and the Node of its own host"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: drover-calico-own-host
+spec:
+  policyName: drover-calico-own-host
+  validationActions: [Deny]
 {{- if .Mutates}}
 ---
 # calico-node asks for a token for its CNI plugin, and writes it to the host's disk. That token lasts a day, and ends

@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/netip"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -29,7 +31,6 @@ import (
 	"github.com/droverctl/drover/provision/controller/certificates"
 	"github.com/droverctl/drover/provision/controller/fence"
 	"github.com/droverctl/drover/provision/controller/kubeletserving"
-	"github.com/droverctl/drover/provision/controller/loadbalancer"
 	"github.com/droverctl/drover/provision/controller/loop"
 	"github.com/droverctl/drover/provision/controller/snapshots"
 )
@@ -42,6 +43,7 @@ type Options struct {
 	Host       string         // name of this master, for the Lease and for Events
 	Version    string         // drover's version
 	Log        *slog.Logger
+	ChildLog   io.Writer // gets the log of the process that balances Services
 	Snapshots  snapshots.Schedule
 	// CertificateLifetime is how long the certificates last that it renews. 0 means a year.
 	CertificateLifetime time.Duration
@@ -72,38 +74,34 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("a certificate lifetime of %s is too short to renew in time: give %s or more", o.CertificateLifetime, least)
 	}
 	ctx = logr.NewContextWithSlogLogger(ctx, o.Log) // client-go logs there
-	var api kubernetes.Interface
+	metrics, candidate := prometheus.NewRegistry(), &candidate{pause: 3 * leaseDuration}
+	var env loop.Env
+	var end func()
 	config, err := loadConfig(o.Kubeconfig)
 	if err == nil {
-		api, err = kubernetes.NewForConfig(config)
+		env, end, err = newEnv(ctx, config, o.Host, o.Log, metrics)
 	}
 	if err != nil {
 		return diag.WithFix(fmt.Errorf("%s: %w", o.Kubeconfig, err), "`drover apply` writes this file and its certificate on the masters")
 	}
-	events := record.NewBroadcaster(record.WithContext(ctx))
-	defer events.Shutdown()
-	events.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: api.CoreV1().Events("")})
-	metrics := prometheus.NewRegistry()
-	candidate := &candidate{pause: 3 * leaseDuration}
-	env := loop.Env{
-		Resign: candidate.resign, API: api, Log: o.Log, Metrics: metrics,
-		Events: events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: manifests.ControllerName, Host: o.Host}),
-	}
+	defer end()
+	env.Resign = candidate.resign
 	fencing, err := fence.New(env, config)
 	if err != nil {
 		return err
 	}
 	health := newHealth(metrics, o.Version)
 	timer := snapshots.New(env, o.Snapshots)
-	lead := leader{loops: []loop.Loop{kubeletserving.New(env), timer, loadbalancer.New(env)}, health: health}
-	address, stop := health.serve(ctx, o.Listen, o.Answer, metrics, o.Log)
+	services := &balancer{env: env, options: o, scrapes: make(chan chan []*dto.MetricFamily)}
+	lead := leader{loops: []loop.Loop{kubeletserving.New(env), timer, services}, health: health}
+	address, stop := health.serve(ctx, o.Listen, o.Answer, prometheus.Gatherers{metrics, services}, o.Log)
 	defer stop()
 	self := newIdentity(o.Host, address, time.Now())
 	election := leaderelection.LeaderElectionConfig{
 		Name: manifests.ControllerName, ReleaseOnCancel: true,
 		LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: retryPeriod,
 		Lock: observedLock{health: health, self: self, Interface: &resourcelock.LeaseLock{
-			LeaseMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: manifests.ControllerName}, Client: api.CoordinationV1(),
+			LeaseMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: manifests.ControllerName}, Client: env.API.CoordinationV1(),
 			LockConfig: resourcelock.ResourceLockConfig{Identity: self.String()},
 		}},
 		Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: lead.run, OnStoppedLeading: func() {}},
@@ -144,9 +142,25 @@ func loadConfig(kubeconfig string) (*rest.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	return tuned(config), nil
+}
+
+// newEnv returns what loops share, and the function that ends the recording of Events.
+func newEnv(ctx context.Context, config *rest.Config, host string, log *slog.Logger, metrics prometheus.Registerer) (loop.Env, func(), error) {
+	api, err := kubernetes.NewForConfig(config)
+	if err != nil {
+		return loop.Env{}, nil, err
+	}
+	events := record.NewBroadcaster(record.WithContext(ctx))
+	events.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: api.CoreV1().Events("")})
+	recorder := events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: manifests.ControllerName, Host: host})
+	return loop.Env{API: api, Log: log, Metrics: metrics, Events: recorder}, events.Shutdown, nil
+}
+
+func tuned(config *rest.Config) *rest.Config {
 	config.UserAgent, config.ContentType = manifests.ControllerName, runtime.ContentTypeProtobuf
 	config.QPS, config.Burst = 50, 100 // a thousand requests that have waited for a controller take 20 seconds
-	return config, nil
+	return config
 }
 
 // leader runs the loops that only the holder of the Lease runs.

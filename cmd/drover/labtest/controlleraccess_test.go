@@ -185,6 +185,9 @@ func (c *cluster) cniPluginOf(t *testing.T, node string) apiUser {
 	t.Cleanup(func() { c.kubectl(t, "delete", "-n", "kube-system", "--ignore-not-found", "pod", node) })
 	config := rest.AnonymousClientConfig(c.config(t, "", c.at(c.masters()[0])+":6443"))
 	config.BearerToken = c.kubectl(t, "create", "token", "-n", "kube-system", "calico-node", "--bound-object-kind=Pod", "--bound-object-name="+node)
+	if _, err := typed.NewForConfigOrDie(config).Nodes().PatchStatus(t.Context(), stayer, []byte(`{"metadata": {"labels": {"a": "b"}}}`)); !strings.Contains(fmt.Sprint(err), "of its own host") {
+		t.Errorf("calico-node changes the Node of another host: %v", err)
+	}
 	got, err := typed.NewForConfigOrDie(config).ServiceAccounts("kube-system").CreateToken(t.Context(), "calico-cni-plugin", &authentication.TokenRequest{}, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
@@ -220,9 +223,8 @@ func (c *cluster) removedMachineWritesNothing(t *testing.T) {
 	}
 	record := func(value string) {
 		c.kubectl(t, "patch", "-n", "kube-system", "configmap", "drover-addresses", "-p", `{"data": {"ghost": `+value+`}}`)
-		if c.expectPlan(t, map[string]string{"cluster/addresses:hosts": "update"}) { // the policy's list follows
-			c.apply(t)
-		}
+		c.tells(t, "plan", 2, "addresses:hosts") // the policy's list follows
+		c.apply(t)
 	}
 	t.Cleanup(func() {
 		c.drover(t, "node", "remove", "ghost", "--unreachable", "--force", "--auto-approve")
@@ -247,6 +249,10 @@ func (c *cluster) removedMachineWritesNothing(t *testing.T) {
 	const block = `{"apiVersion": "crd.projectcalico.org/v1", "kind": "IPAMHandle", "metadata": {"name": "ghost"}, "spec": {"handleID": "ghost", "block": {}}}`
 	const allocate = "POST /apis/crd.projectcalico.org/v1/ipamhandles" + dry
 	cni.await(t, allocate, block, "201 Created")
+	const steer = `{"status": {"podIP": "10.100.9.9", "podIPs": [{"ip": "10.100.9.9"}]}}`
+	elsewhere := c.kubectl(t, "get", "pods", "-n", "kube-system", "-l", "k8s-app=kube-dns", "-o", "jsonpath={.items[0].metadata.name}")
+	cni.expect(t, "PATCH /api/v1/namespaces/kube-system/pods/ghost/status"+dry, steer, "200 OK")
+	cni.expect(t, "PATCH /api/v1/namespaces/kube-system/pods/"+elsewhere+"/status"+dry, steer, "of its own host")
 
 	r := c.drover(t, "node", "remove", "ghost", "--unreachable", "--force", "--auto-approve")
 	if r.Code != 0 || !strings.Contains(r.Stdout+r.Stderr, "ghost keeps its kubelet's certificate, which ends on 20") {

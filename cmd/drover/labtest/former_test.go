@@ -12,7 +12,7 @@ import (
 )
 
 // formerDrover builds the drover of a commit, and returns its path.
-func formerDrover(t *testing.T, commit string) string {
+func formerDrover(t testing.TB, commit string) string {
 	suite.Need(t)
 	source, binary := filepath.Join(t.TempDir(), "source"), filepath.Join(t.TempDir(), "drover")
 	checkout := filepath.Dir(filepath.Dir(os.Getenv("DROVER"))) // of which that is bin/drover
@@ -27,7 +27,7 @@ func formerDrover(t *testing.T, commit string) string {
 }
 
 // madeBy has the drover of 98f26887 make the cluster, with its own defaults and lock file.
-func (c *cluster) madeBy(t *testing.T, binary string) {
+func (c *cluster) madeBy(t testing.TB, binary string) {
 	s := c.shape
 	s.Containerd = "2.2.9"
 	named := c.inventory(t, c.Name+"-former", s) // only for the lab, which serves the versions that it names

@@ -353,7 +353,7 @@ func deployment(name string, replicas int, container map[string]any) map[string]
 // web is a container that answers who it is, and until every node knows that it is no
 // longer to be asked. It asks for some CPU, as what serves does: who asks for none may get
 // none for seconds while all of a lab's machines start programs on the same cores.
-func (c *cluster) web(t *testing.T) map[string]any {
+func (c *cluster) web(t testing.TB) map[string]any {
 	t.Helper()
 	return map[string]any{
 		"name": "netexec", "image": c.Components(t).Image(t, "registry.k8s.io/e2e-test-images/agnhost").Name, "args": []string{"netexec", "--http-port=8080"},
@@ -364,7 +364,7 @@ func (c *cluster) web(t *testing.T) map[string]any {
 }
 
 // list is a manifest of several objects.
-func list(t *testing.T, objs []any) string {
+func list(t testing.TB, objs []any) string {
 	t.Helper()
 	manifest, err := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": objs})
 	if err != nil {

@@ -82,7 +82,7 @@ func (p *puppetry) routerKeys(t *testing.T) string {
 	return own.String()
 }
 
-func read(t *testing.T, path string) string {
+func read(t testing.TB, path string) string {
 	t.Helper()
 	content, err := os.ReadFile(path)
 	if err != nil {

@@ -157,7 +157,7 @@ func TestRestorePastAWebhook(t *testing.T) {
 	if r := c.tryKubectl(t, "", "create", "configmap", "by-a-user"); !strings.Contains(r.Stderr, "failed calling webhook") {
 		t.Errorf("the webhook does not guard the users' writes meanwhile: %s", r)
 	}
-	c.tells(t, "status", 1, "has set these admission webhooks aside")
+	c.tells(t, "status", 2, "has set these admission webhooks aside")
 	if r = c.drover(t, apply...); r.Code != 0 || webhooks() != before {
 		t.Fatalf("the webhook is %s: %s", webhooks(), r)
 	}

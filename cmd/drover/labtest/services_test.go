@@ -124,26 +124,28 @@ func (c *cluster) exposed(t *testing.T) {
 
 func (c *cluster) datagramsAnswered(t *testing.T) {
 	c.kubectl(t, "expose", "deployment", "web", "--name=datagrams", "--type=LoadBalancer", "--protocol=UDP", "--port=53", "--target-port=8081")
-	c.answeredWithin(t, 5*time.Second, "datagrams", func(ctx context.Context, client, address string) error {
-		conn, err := dialIn(ctx, c.lab, client, "udp", address+":53")
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		end, _ := ctx.Deadline()
-		if err := conn.SetDeadline(end); err != nil {
-			return err
-		}
-		if _, err := io.WriteString(conn, "hostname"); err != nil {
-			return err
-		}
-		answer := make([]byte, 256)
-		n, err := conn.Read(answer)
-		if err == nil && !strings.HasPrefix(string(answer[:n]), "web-") {
-			err = fmt.Errorf("the answer is %q", answer[:n])
-		}
+	c.answeredWithin(t, 5*time.Second, "datagrams", func(ctx context.Context, client, address string) error { return c.askByUDP(ctx, client, address+":53") })
+}
+
+func (c *cluster) askByUDP(ctx context.Context, client, address string) error {
+	conn, err := dialIn(ctx, c.lab, client, "udp", address)
+	if err != nil {
 		return err
-	})
+	}
+	defer conn.Close()
+	end, _ := ctx.Deadline()
+	if err := conn.SetDeadline(end); err != nil {
+		return err
+	}
+	if _, err := io.WriteString(conn, "hostname"); err != nil {
+		return err
+	}
+	answer := make([]byte, 256)
+	n, err := conn.Read(answer)
+	if err == nil && !strings.HasPrefix(string(answer[:n]), "web-") {
+		err = fmt.Errorf("the answer is %q", answer[:n])
+	}
+	return err
 }
 
 // restartsWriteNothing kills the controller, and restarts the daemons of a router at the same time.
@@ -198,12 +200,12 @@ func (c *cluster) servicesOutlastMistakes(t *testing.T) {
 func (c *cluster) unservedIsNamed(t *testing.T) {
 	c.kubectl(t, "expose", "deployment", "web", "--name=astray", "--type=LoadBalancer", "--port=80", "--load-balancer-ip=198.51.100.1")
 	labkit.Await(t, time.Minute, "`drover check` to name the Service", func() error {
-		if r := c.drover(t, "check"); r.Code != 2 || !strings.Contains(r.Stdout+r.Stderr, "default/astray") {
+		if r := c.drover(t, "check"); r.Code != 0 || !strings.Contains(r.Stdout, "warning: Service default/astray") {
 			return errors.New(r.String())
 		}
 		return nil
 	})
-	c.tells(t, "status", 2, "default/astray", "198.51.100.1")
+	c.tells(t, "status", 0, "notice: Service default/astray", "198.51.100.1")
 	c.kubectl(t, "delete", "service", "astray", "--timeout=30s")
 }
 

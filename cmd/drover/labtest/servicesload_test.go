@@ -17,7 +17,7 @@ import (
 // hosts, the controller and the management API. Only a node that dies costs requests, for five seconds at most.
 func TestServicesLoseNoRequest(t *testing.T) {
 	suite.Need(t)
-	newer := compile(t, "-ldflags=-s -w -X github.com/droverctl/drover/cmd/internal/cli.releaseVersion="+newerVersion, "github.com/droverctl/drover/cmd/drover")
+	newer := newerDrover(t)
 	c := begin(t, threeLab, shape{Masters: 3, Nodes: 2, Routers: 2, Services: independent()})
 	c.bootstrap(t)
 	c.exposed(t)
@@ -44,6 +44,11 @@ func TestServicesLoseNoRequest(t *testing.T) {
 
 // newerVersion is newer than that of any checkout.
 const newerVersion = "v999.0.0"
+
+// newerDrover builds this drover with that version, so that it replaces the controllers.
+func newerDrover(t testing.TB) string {
+	return compile(t, "-ldflags=-s -w -X github.com/droverctl/drover/cmd/internal/cli.releaseVersion="+newerVersion, "github.com/droverctl/drover/cmd/drover")
+}
 
 // flatOut asks again as soon as it is answered.
 func (a *asking) flatOut(ctx context.Context) {

@@ -19,7 +19,7 @@ import (
 )
 
 // compile builds a program of this module for the lab's machines, and returns its path.
-func compile(t *testing.T, args ...string) string {
+func compile(t testing.TB, args ...string) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "program")
 	here, err := os.Getwd()

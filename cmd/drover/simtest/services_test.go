@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -59,6 +60,39 @@ func TestPreflightTriesTheLogin(t *testing.T) {
 	said(t, f, 0, "preflight")
 	f5.AddUser("drover", "another", bigiptest.Manager, "k8s")
 	says(t, said(t, f, 1, "preflight"), "services-login", "correct user and password")
+	f5.AddUser("drover", "hunter2", bigiptest.Administrator, "")
+	says(t, said(t, f, 0, "preflight"), "the user is an administrator")
+	f5.ExpirePassword("drover")
+	says(t, said(t, f, 1, "preflight"), "that of a new user has expired")
+	says(t, said(t, f, 2, "bigip", "selftest", "f5-a"), "denied    log in", "that of a new user has expired")
+}
+
+func TestThePasswordIsAFileOnTheMasters(t *testing.T) {
+	t.Parallel()
+	f, f5 := serving(t)
+	login := func() string {
+		return f.Host("kube-master-1").Machine.State().Files["/var/lib/drover/bigip-f5-a.login"].Content
+	}
+	saysNot(t, f5.Settings(), "hunter2")
+	rewrite(t, f, "hunter2", "hunter3")
+	plans := said(t, f, 2, "plan", "-o", "json") + said(t, f, 2, "plan", "--full")
+	saysNot(t, plans, "hunter")
+	saysNot(t, plans, strings.TrimPrefix(host.Digest([]byte(login())), "sha256:")[:12])
+	says(t, said(t, f, 1, "apply", "--auto-approve"), "refuses the login")
+	says(t, login(), "hunter2")
+	f5.Serve("web", "192.0.2.10", time.Now())
+	f5.AddUser("drover", "hunter3", bigiptest.Manager, "k8s")
+	rewrite(t, f, "192.0.2.10-", "192.0.2.11-")
+	says(t, said(t, f, 1, "apply", "--auto-approve"), "takes that away")
+	says(t, login(), "hunter2")
+	rewrite(t, f, "192.0.2.11-", "192.0.2.10-")
+	said(t, f, 0, "apply", "--auto-approve")
+	says(t, login(), "hunter3")
+
+	f5.Warn("tenant", "run my command")
+	said(t, f, 0, "check")
+	f5.Warn("kube-system", "it is away")
+	says(t, said(t, f, 2, "check"), "it is away")
 }
 
 func TestServicesFromTheOperatorsSide(t *testing.T) {

@@ -41,7 +41,8 @@ func pickDomains(c *inventory.Cluster) []string {
 // completedArgs returns the names to suggest as arguments, by command.
 func completedArgs() map[string]pick {
 	return map[string]pick{
-		"node add": pickNodes, "node remove": pickHosts, "node replace": pickHosts, "node drain": pickHosts,
+		"bigip selftest": pickBigIPs,
+		"node add":       pickNodes, "node remove": pickHosts, "node replace": pickHosts, "node drain": pickHosts,
 		"node cordon": pickHosts, "node uncordon": pickHosts, "reset": pickHosts, "bgp render": pickBigIPs, "bgp password": pickBigIPs,
 		"support": pickHosts,
 	}

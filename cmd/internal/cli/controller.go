@@ -31,6 +31,7 @@ renews its own certificates. It reads no inventory.`,
 				return err
 			}
 			o.Version, o.Log = ownVersion(), slog.New(slog.NewTextHandler(a.streams.Err, nil))
+			o.ChildLog = a.streams.Err
 			if a.view.Log != view.LogText {
 				o.Log = slog.New(slog.NewJSONHandler(a.streams.Err, nil))
 			}
@@ -74,4 +75,18 @@ func controllerBinary() provision.Binary {
 		b.Path = "/proc/self/exe" // still this version if a package manager replaces drover during the run
 	}
 	return b
+}
+
+// balanceCommand is the child in which the controller runs its loop for Services.
+func balanceCommand(a *app) *cobra.Command {
+	return &cobra.Command{
+		Use:    controller.BalanceCommand,
+		Short:  "Serve Services on the BIG-IPs, for the controller",
+		Hidden: true,
+		Args:   args(cobra.NoArgs),
+		RunE: func(c *cobra.Command, _ []string) error {
+			runtime.GOMAXPROCS(2)
+			return controller.Balance(c.Context(), a.streams.In, a.streams.Out, slog.New(slog.NewTextHandler(a.streams.Err, nil)))
+		},
+	}
 }

@@ -16,7 +16,7 @@ type Topic struct{ Name, Title string }
 // order returns the pages in reading order. Unlisted pages follow by name.
 func order() []string {
 	return []string{
-		"start", "runs", "systems", "ssh", "bigip", "services", "passwords", "puppet", "puppetdb", "nodes", "masters", "upgrade",
+		"start", "runs", "systems", "ssh", "bigip", "selftest", "services", "teams", "passwords", "puppet", "puppetdb", "nodes", "masters", "upgrade",
 		"controller", "certificates", "access", "protections", "rotation", "snapshots", "etcd", "capacity", "artifacts", "recovery", "restore", "machines", "drift", "trouble", "lab",
 	}
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // Check shows how a cluster differs from its inventory and what could not be checked, the most important
-// first. For a cluster that matches, it only mentions a pending upgrade and hosts that are left out.
+// first. For a cluster that matches, it only mentions a pending upgrade, hosts that are left out, and warnings.
 func (v View) Check(r provision.CheckReport) error {
 	// Another drover run with the same inventory holds the lock, so differences may be its unfinished work.
 	if r.Run != nil && r.Same {
@@ -38,6 +38,9 @@ func (v View) Check(r provision.CheckReport) error {
 	}
 	lines = append(lines, r.Faults...)
 	lines = append(lines, differing(r.Plan, r.Outlooks(), r.Fixes)...)
+	for _, text := range r.Warnings {
+		lines = append(lines, "warning: "+text)
+	}
 	// Waiting has the lines about pending upgrades, which are always shown.
 	lines = listing.First(lines, maxCheckLines-len(r.Waiting))
 	if pending, all := len(r.Plan.Pending()), len(r.Plan.Changes); pending+len(r.Unreachable)+len(r.Unseen) > 0 {
@@ -138,7 +141,7 @@ func rank(c plan.Change) int {
 
 // shortened cuts text after maxReasonLength runes. A fix stays whole: half a command is worse than none.
 func shortened(text string) string {
-	if strings.HasPrefix(strings.TrimSpace(text), diag.FixLabel) {
+	if strings.HasPrefix(strings.TrimSpace(text), diag.FixLabel) || strings.HasPrefix(text, "warning: ") {
 		return text
 	}
 	message, _, _ := diag.FixInline.Cut(text)

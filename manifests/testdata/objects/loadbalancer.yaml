@@ -78,6 +78,15 @@ rules:
   - list
   - watch
 - apiGroups:
+  - ""
+  resourceNames:
+  - drover-bigip-freed-addresses
+  resources:
+  - configmaps
+  verbs:
+  - get
+  - patch
+- apiGroups:
   - coordination.k8s.io
   resourceNames:
   - drover-bigip-services
@@ -99,6 +108,12 @@ subjects:
 - apiGroup: rbac.authorization.k8s.io
   kind: User
   name: drover:controller
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: drover-bigip-freed-addresses
+  namespace: kube-system
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy

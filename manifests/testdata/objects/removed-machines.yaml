@@ -100,6 +100,64 @@ subjects:
   name: system:nodes
 ---
 apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: drover-calico-own-host
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username in ['system:serviceaccount:kube-system:calico-node',
+      'system:serviceaccount:kube-system:calico-cni-plugin']
+    name: by-calico
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - UPDATE
+      resources:
+      - pods/status
+      - nodes/status
+      scope: '*'
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      resources:
+      - serviceaccounts/token
+      scope: Namespaced
+  validations:
+  - expression: 'request.resource.resource == ''serviceaccounts'' ? !has(object.spec.boundObjectRef)
+      || object.spec.boundObjectRef.kind == ''Node'' && object.spec.boundObjectRef.name
+      == variables.host : variables.host != '''' ? variables.host == (request.resource.resource
+      == ''nodes'' ? oldObject.metadata.name : oldObject.spec.?nodeName.orValue(''''))
+      : object.status == oldObject.status && object.metadata.?labels.orValue({}) ==
+      oldObject.metadata.?labels.orValue({})'
+    message: Calico may change only the pods and the Node of its own host
+    reason: Forbidden
+  variables:
+  - expression: 'has(request.userInfo.extra) && ''authentication.kubernetes.io/node-name''
+      in request.userInfo.extra ? request.userInfo.extra[''authentication.kubernetes.io/node-name''][0]
+      : '''''
+    name: host
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: drover-calico-own-host
+spec:
+  policyName: drover-calico-own-host
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata:
   name: drover-calico-cni-token

@@ -114,9 +114,12 @@ func (a approver) Run(ctx context.Context) {
 // an hour.
 func slim(obj any) (any, error) {
 	if r, ok := obj.(*certsv1.CertificateSigningRequest); ok {
-		r.ManagedFields = nil
+		r.ManagedFields, r.Annotations, r.Labels = nil, nil, nil
+		if len(r.Spec.Request) > 16<<10 { // a kubelet's has less than a tenth of that
+			r.Spec.Request = nil
+		}
 		if kube.Decided(*r) {
-			r.Spec, r.Annotations = certsv1.CertificateSigningRequestSpec{}, nil
+			r.Spec = certsv1.CertificateSigningRequestSpec{}
 			if len(r.Status.Conditions) > 0 {
 				r.Status.Certificate = nil
 			}

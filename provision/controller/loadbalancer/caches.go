@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,7 +28,8 @@ import (
 type caches struct {
 	services cache.Indexer // *corev1.Service, byNamespace and byAddress
 	slices   cache.Indexer // *slice, byService
-	pods     cache.Indexer // *pod, byNamespace those whose gate is closed; only pods with lbconfig.NamespaceLabel
+	pods     cache.Indexer // *pod, byAddress, and byNamespace those whose gate is closed
+	hosts    cache.Indexer // *corev1.ConfigMap: manifests.AddressesName
 	nodes    cache.Indexer // *node; only cordoned ones if members are pods
 }
 
@@ -110,17 +112,67 @@ func identity(m metav1.ObjectMeta) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: m.Namespace, Name: m.Name, UID: m.UID, ResourceVersion: m.ResourceVersion, DeletionTimestamp: m.DeletionTimestamp}
 }
 
-func slimService(s *corev1.Service) *corev1.Service {
-	out := &corev1.Service{ObjectMeta: identity(s.ObjectMeta), Spec: corev1.ServiceSpec{Type: s.Spec.Type, ExternalIPs: s.Spec.ExternalIPs}}
-	out.Finalizers = s.Finalizers
-	if s.Spec.Type == corev1.ServiceTypeLoadBalancer {
-		out.Spec, out.Status.LoadBalancer, out.Annotations = s.Spec, s.Status.LoadBalancer, maps.Clone(s.Annotations)
-		maps.DeleteFunc(out.Annotations, func(name, _ string) bool {
-			return !strings.HasPrefix(name, "drover.io/") && name != corev1.AnnotationLoadBalancerSourceRangesKey
-		})
+// slimService keeps what the loop needs, and of that no more than it could use: a team decides how large a Service is.
+func (s *session) slimService(svc *corev1.Service) *corev1.Service {
+	out := &corev1.Service{ObjectMeta: identity(svc.ObjectMeta), Spec: corev1.ServiceSpec{Type: svc.Spec.Type, ExternalIPs: first(svc.Spec.ExternalIPs, 16)}}
+	out.CreationTimestamp = svc.CreationTimestamp
+	if slices.Contains(svc.Finalizers, lbconfig.Finalizer) {
+		out.Finalizers = []string{lbconfig.Finalizer}
+	}
+	for _, c := range svc.Status.Conditions {
+		if c.Type == lbconfig.ConditionTrouble || c.Type == lbconfig.ConditionKept {
+			out.Status.Conditions = append(out.Status.Conditions, c)
+		}
+	}
+	if svc.Spec.Type != corev1.ServiceTypeLoadBalancer {
+		return out
+	}
+	out.Spec.LoadBalancerClass, out.Status.LoadBalancer.Ingress = svc.Spec.LoadBalancerClass, first(svc.Status.LoadBalancer.Ingress, 16)
+	if !s.config.Owns(out) {
+		return out
+	}
+	most := 4096 // one that is served may have more than the limit
+	if limit := s.config.Namespace(svc.Namespace).MaxEachService; limit > 0 && (limit > most || len(published(out)) == 0) {
+		most = limit + 1
+	}
+	ips := out.Spec.ExternalIPs
+	out.Spec, out.Annotations = svc.Spec, map[string]string{}
+	out.Spec.ExternalIPs, out.Spec.Ports, out.Spec.LoadBalancerSourceRanges = ips, first(svc.Spec.Ports, most), first(svc.Spec.LoadBalancerSourceRanges, most)
+	out.Spec.Selector = someLabels(svc.Spec.Selector, 32)
+	for _, name := range append(lbconfig.AddressAnnotations(), lbconfig.AnnotationAddresses, lbconfig.AnnotationMonitor, lbconfig.AnnotationIdleTimeout, lbconfig.AnnotationGraceful) {
+		if text, set := svc.Annotations[name]; set {
+			out.Annotations[name] = strings.Clone(text[:min(len(text), 256)])
+		}
+	}
+	if older := strings.TrimSpace(svc.Annotations[corev1.AnnotationLoadBalancerSourceRangesKey]); len(out.Spec.LoadBalancerSourceRanges) == 0 && older != "" {
+		for _, text := range first(strings.Split(older, ","), most) {
+			out.Spec.LoadBalancerSourceRanges = append(out.Spec.LoadBalancerSourceRanges, strings.Clone(text[:min(len(text), 64)]))
+		}
+	}
+	if len(out.Spec.Ports) == most || len(out.Spec.LoadBalancerSourceRanges) == most {
+		ranges := max(len(svc.Spec.LoadBalancerSourceRanges), strings.Count(svc.Annotations[corev1.AnnotationLoadBalancerSourceRangesKey], ",")+1)
+		out.Annotations[uncut] = strconv.Itoa(len(svc.Spec.Ports) * ranges)
 	}
 	return out
 }
+
+// uncut is the annotation in which the cache has the virtual servers of a Service whose lists it has cut short.
+const uncut = "virtual servers"
+
+// someLabels returns at most n labels. A team that has more only confuses the gates of its own pods.
+func someLabels(all map[string]string, n int) map[string]string {
+	if len(all) <= n {
+		return all
+	}
+	some := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(all))[:n] {
+		some[name] = all[name]
+	}
+	return some
+}
+
+// first returns a copy of the beginning of a list, so that the rest is not kept.
+func first[T any](all []T, n int) []T { return slices.Clone(all[:min(len(all), n)]) }
 
 // slice is an EndpointSlice.
 type slice struct {
@@ -170,9 +222,11 @@ func slimSlice(s *discoveryv1.EndpointSlice) *slice {
 	return out
 }
 
-// pod is a pod with lbconfig.NamespaceLabel.
+// pod is a pod. Only one with lbconfig.NamespaceLabel has its labels, and the state of its gate.
 type pod struct {
 	metav1.ObjectMeta
+	address  string // "" once it has ended
+	node     string
 	closed   bool      // it has the readiness gate, which is not true yet
 	fit      bool      // it is ready, or nothing but that gate keeps it from being so
 	fitSince time.Time // by the clock of its node
@@ -184,7 +238,14 @@ const gatesNotReady = "ReadinessGatesNotReady"
 
 func slimPod(p *corev1.Pod) *pod {
 	out := &pod{ObjectMeta: identity(p.ObjectMeta)}
-	out.Labels = p.Labels
+	ended := p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+	if out.node = p.Spec.NodeName; !ended {
+		out.address = p.Status.PodIP
+	}
+	if _, gated := p.Labels[lbconfig.NamespaceLabel]; !gated {
+		return out
+	}
+	out.Labels = someLabels(p.Labels, 64)
 	conditions := map[corev1.PodConditionType]corev1.PodCondition{}
 	for _, c := range p.Status.Conditions {
 		conditions[c.Type] = c
@@ -201,7 +262,7 @@ func slimPod(p *corev1.Pod) *pod {
 			out.fit = false
 		}
 	}
-	if p.DeletionTimestamp != nil || p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed {
+	if p.DeletionTimestamp != nil || ended {
 		out.closed, out.fit = false, false
 	}
 	return out

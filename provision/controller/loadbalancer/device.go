@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"sync"
 	"time"
@@ -24,13 +25,16 @@ type device struct {
 	clients  []*icontrol.Client
 	balancer *ltm.Balancer
 	book     *book
+	quota    *quota
 	queue    queue
 	doubt    chan struct{} // asks for a reading soon, after a request has failed
+	readers  chan struct{} // has a value for each worker that waits for a reading
 	reading  sync.Mutex    // held during one
 
 	mu       sync.Mutex
 	health   health
 	states   map[ltm.Key]ltm.State // what the device has
+	kept     map[ltm.Key]ltm.State // see remember
 	outcomes map[ltm.Key]outcome
 	traffic  map[ltm.Key]ltm.Traffic // nil if the last attempt to read it has failed
 }
@@ -50,6 +54,7 @@ type outcome struct {
 	unplaced bool               // the device sends it no client: it has no virtual server, and cannot get one
 	gone     bool               // it is not served, and the device has nothing of it
 	arrived  map[types.UID]bool // the pods at their gates that are up
+	notices  []notice
 }
 
 const (
@@ -62,10 +67,19 @@ const (
 func newDevice(s *session, c lbconfig.Device) (*device, error) {
 	d := &device{
 		Device: c, s: s, doubt: make(chan struct{}, 1), states: map[ltm.Key]ltm.State{}, outcomes: map[ltm.Key]outcome{},
-		book: &book{device: c, claims: map[netip.Addr]ltm.Key{}, taken: map[netip.Addr]bool{}},
+		kept: map[ltm.Key]ltm.State{}, readers: make(chan struct{}, workers/2),
+		book:  &book{config: s.config, device: c, rests: s.rests},
+		quota: &quota{config: s.config, device: c, byService: map[ltm.Key]int{}, byNamespace: map[string]int{}},
 	}
 	for _, u := range c.Units {
-		client, err := icontrol.New(icontrol.Config{URL: u.URL, User: u.User, Password: u.Password, CA: u.CA, RetryPause: s.timing.retry / 20})
+		config := icontrol.Config{URL: u.URL, User: u.User, Password: u.Password, CA: u.CA, RetryPause: s.timing.retry / 20}
+		config.Warn = func(err error) { s.Log.Error(err.Error(), "bigip", c.Name) }
+		if u.Password == "" { // attempts would lock the user out
+			config.Dial = func(context.Context, string, string) (net.Conn, error) {
+				return nil, fmt.Errorf("this master lacks %s, which `drover apply` writes", lbconfig.LoginPath(c.Name))
+			}
+		}
+		client, err := icontrol.New(config)
 		if err != nil {
 			return nil, fmt.Errorf("BIG-IP %s: %w", u.Name, err)
 		}
@@ -144,8 +158,11 @@ func (d *device) save(ctx context.Context) error {
 }
 
 // record says on the Secret what holds for a field path.
-func (d *device) record(path string, n notice) {
-	d.s.report.state(&corev1.ObjectReference{APIVersion: "v1", Kind: "Secret", Namespace: "kube-system", Name: lbconfig.SecretName, FieldPath: path}, path, n)
+func (d *device) record(path string, n notice) { d.s.report.state(About(path), path, n) }
+
+// About returns what Events about a BIG-IP refer to. `drover status` reports the newest if it is a warning.
+func About(bigIP string) *corev1.ObjectReference {
+	return &corev1.ObjectReference{APIVersion: "v1", Kind: "Secret", Namespace: "kube-system", Name: lbconfig.SecretName, FieldPath: bigIP}
 }
 
 // stretch lengthens an interval, up to six times, for a device whose last reading took long.
@@ -170,6 +187,7 @@ func (d *device) read(ctx context.Context, maxAge time.Duration) error {
 	}
 	states := d.balancer.Services()
 	d.book.learn(states, d.balancer.Taken())
+	d.quota.learn(states)
 	clear(d.states)
 	for _, state := range states {
 		d.states[ltm.Key{Namespace: state.Namespace, Name: state.Name}] = state
@@ -187,11 +205,13 @@ func (d *device) healthNow() health {
 // repeat calls do at intervals while the device can be read. It logs a failure that lasts now and then.
 func (d *device) repeat(ctx context.Context, every time.Duration, failure string, do func(context.Context) error) {
 	var logged time.Time
-	for wait.Sleep(ctx, every) == nil {
+	for took := time.Duration(0); wait.Sleep(ctx, stretch(every, took)) == nil; {
 		if h := d.healthNow(); h.read.IsZero() || h.err != nil {
 			continue
 		}
-		if err := do(ctx); err != nil && ctx.Err() == nil && !d.unreachable(err) && time.Since(logged) >= remindAfter {
+		began := time.Now()
+		err := do(ctx)
+		if took = time.Since(began); err != nil && ctx.Err() == nil && !d.unreachable(err) && time.Since(logged) >= remindAfter {
 			logged = time.Now()
 			d.s.Log.Error(failure, "bigip", d.Name, "err", err)
 		}
@@ -200,7 +220,7 @@ func (d *device) repeat(ctx context.Context, every time.Duration, failure string
 
 // unreachable reports whether an error concerns the whole device, and then has watch look at it.
 func (d *device) unreachable(err error) bool {
-	whole := errors.Is(err, icontrol.ErrUnavailable) || errors.Is(err, icontrol.ErrLogin) || errors.Is(err, icontrol.ErrUntrusted)
+	whole := icontrol.Unusable(err)
 	if whole {
 		signal(d.doubt)
 	}

@@ -101,7 +101,8 @@ func TestADrainLeavesHalfOfAPool(t *testing.T) {
 func TestNoGateOnADrainedNode(t *testing.T) {
 	for up, opens := range map[string]bool{"3": true, "": false} {
 		from, want := drainedOf([]string{"1 unready", "2 unready", "3"}, []string{"1"}, strings.Fields(up))
-		if open := from.arrivals(newService("web"), want, ltm.State{}); open["web-1"] != opens || open["web-2"] {
+		serving := ltm.PortState{Protocol: ltm.TCP, Port: 80, Members: []ltm.MemberState{{Up: true}}}
+		if open := from.arrivals(newService("web"), want, ltm.State{Ports: []ltm.PortState{serving}}); open["web-1"] != opens || open["web-2"] {
 			t.Errorf("with %q up, the gates that open: %v", up, open)
 		}
 	}

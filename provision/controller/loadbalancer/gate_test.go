@@ -49,19 +49,24 @@ func TestGateOpensWhenUpOnAllDevices(t *testing.T) {
 	w.config.Devices[1].Units[0] = w.unit(bigiptest.Options{})
 	w.start().expose("web")
 	w.awaitAddresses("web", "192.0.0.1 192.0.1.1")
+	w.endpoints("web", "2")
+	w.awaitServed(1, "192.0.1.1:80>2")
+	setHealth(w.bigips[1], true)
 	w.rounds()
 	put(w, w.admin.CoreV1().Pods("shop"), newPod("web", "1"))
-	w.endpoints("web", "1 unready")
-	w.awaitServed(0, "192.0.0.1:80>1")
-	w.awaitServed(1, "192.0.1.1:80>1")
-	setHealth(w.bigips[1], false)
-	w.awaitText("Event web MembersDown: f5-1 sends no clients of port 80 to 10.0.0.1:8080")
+	w.endpoints("web", "1 unready", "2")
+	w.awaitServed(0, "192.0.0.1:80>1,2")
+	w.awaitServed(1, "192.0.1.1:80>1,2")
+	for _, pool := range w.bigips[1].Config().Pools {
+		w.bigips[1].SetHealth(pool.Name, pool.Members[0].Name, false)
+	}
+	w.awaitText("Event web MembersDown: f5-1 sends no clients of port 80/TCP to 10.0.0.1:8080")
 	w.awaitText("Event web-1 WaitingForBIGIP: the pod is not ready, because it is not up yet for Service web on f5-1.")
 	w.equal("open", w.opened("web-1"), false)
 	setHealth(w.bigips[1], true)
 	w.awaitOpen("web-1")
 	w.rounds() // the pod stays a member until its kubelet and its slice have followed
-	w.equal("members", w.served(0), "192.0.0.1:80>1")
+	w.equal("members", w.served(0), "192.0.0.1:80>1,2")
 }
 
 func TestGateHoldsWhileADeviceIsAway(t *testing.T) {

@@ -37,19 +37,28 @@ const requestLimit = 15 * time.Second
 type balancing struct {
 	loop.Env
 	timing  timing
+	logins  map[string]lbconfig.Login
 	current atomic.Pointer[session] // nil without settings, and between two terms
 }
 
 // New returns the loop, and registers its metrics. Without the Secret of package lbconfig, it has no metrics, and
-// watches nothing but that Secret.
-func New(env loop.Env) loop.Loop {
-	return newLoop(env, usualTiming())
+// watches nothing but that Secret. logins are by the names of the BIG-IPs.
+func New(env loop.Env, logins map[string]lbconfig.Login) loop.Loop {
+	b := newLoop(env, usualTiming())
+	b.logins = logins
+	return b
+}
+
+// AwaitRoles waits until the loop has its roles, and reports whether ctx is still live.
+func AwaitRoles(ctx context.Context, env loop.Env) bool {
+	return (&balancing{Env: env, timing: usualTiming()}).awaitRoles(ctx)
 }
 
 func usualTiming() timing {
 	return timing{
 		permit: 4 * time.Second, recent: time.Second, save: time.Second,
 		reload: 10 * time.Second, stats: 10 * time.Second, retry: 4 * time.Second, explain: 30 * time.Second,
+		ltm: ltm.Options{Turn: 100 * time.Millisecond}, // then the next namespace is served
 	}
 }
 
@@ -92,7 +101,7 @@ func (b *balancing) Run(ctx context.Context) {
 		if running != nil && bytes.Equal(settings, running) {
 			continue
 		}
-		next, err := newSession(b.Env, b.timing, settings)
+		next, err := newSession(b.Env, b.timing, settings, b.logins)
 		if err != nil {
 			b.Log.Error("the new settings for Services are not used: run `drover apply`", "secret", lbconfig.SecretName, "err", err)
 			continue

@@ -20,9 +20,11 @@ import (
 type backends struct {
 	kind    lbconfig.Members
 	slices  []*slice
-	gated   map[types.UID]*pod // its pods that would be ready, if they have lbconfig.NamespaceLabel and are the members
-	nodes   []*node            // only if they are the members
-	drained map[string]*node   // see drainedNodes
+	gated   map[types.UID]*pod  // its pods that would be ready, if they have lbconfig.NamespaceLabel and are the members
+	nodes   []*node             // only if they are the members
+	general []notice            // of translate
+	refused map[netip.Addr]bool // see vet
+	drained map[string]*node    // see drainedNodes
 }
 
 // cachedBackends reads the caches.
@@ -96,7 +98,7 @@ func (b backends) each(p corev1.ServicePort, visit func(e endpoint, port uint16,
 			port, has := one.ports[p.Name]
 			for _, e := range one.endpoints {
 				switch {
-				case !has || e.terminating != terminating:
+				case !has || e.terminating != terminating || b.refused[e.address]:
 				case terminating:
 					visit(e, port, anyReady || !e.serving)
 				case e.ready || b.gated[e.uid] != nil:
@@ -112,6 +114,18 @@ func (b backends) podMembers(p corev1.ServicePort) []ltm.Member {
 	set := memberSet{}
 	b.each(p, func(e endpoint, port uint16, draining bool) { set.add(netip.AddrPortFrom(e.address, port), draining) })
 	return set.sorted()
+}
+
+// unfit returns the pods of a port that Kubernetes lists as not serving.
+func (b backends) unfit(p corev1.ServicePort) (all []netip.AddrPort) {
+	for _, one := range b.slices {
+		for _, e := range one.endpoints {
+			if port, has := one.ports[p.Name]; has && !e.ready && !e.serving && b.gated[e.uid] == nil && b.kind == lbconfig.Pods {
+				all = append(all, netip.AddrPortFrom(e.address, port))
+			}
+		}
+	}
+	return all
 }
 
 // nodeMembers returns the ready nodes. With externalTrafficPolicy Local those are the ones with pods, and they drain
@@ -155,26 +169,42 @@ func (s memberSet) sorted() []ltm.Member {
 	return out
 }
 
-// membersOf returns what a device has for a port.
-func membersOf(has ltm.State, protocol ltm.Protocol, port uint16) []ltm.MemberState {
+// portOf returns what a device has for a port.
+func portOf(has ltm.State, protocol ltm.Protocol, port uint16) ltm.PortState {
 	for _, p := range has.Ports {
 		if p.Protocol == protocol && p.Port == port {
-			return p.Members
+			return p
 		}
 	}
-	return nil
+	return ltm.PortState{}
 }
 
-// empties reports whether want takes the last member from a pool that has some.
-func empties(want ltm.Service, has ltm.State) bool {
+func membersOf(has ltm.State, protocol ltm.Protocol, port uint16) []ltm.MemberState {
+	return portOf(has, protocol, port).Members
+}
+
+// shrinks reports whether want takes from a pool its last member, or more than half of its members without a word on
+// them. A cache that is empty or old looks like that.
+func shrinks(want ltm.Service, has ltm.State) bool {
 	return slices.ContainsFunc(want.Ports, func(p ltm.Port) bool {
-		return !slices.ContainsFunc(p.Members, active) &&
-			slices.ContainsFunc(membersOf(has, p.Protocol, p.Port), func(m ltm.MemberState) bool { return !m.Draining && !m.Foreign })
+		listed := map[netip.AddrPort]bool{}
+		for _, m := range p.Members {
+			listed[m.Addr] = true
+		}
+		serving, vanished := 0, 0
+		for _, m := range membersOf(has, p.Protocol, p.Port) {
+			if !m.Draining && !m.Foreign {
+				if serving++; !listed[m.Addr] {
+					vanished++
+				}
+			}
+		}
+		return 2*vanished > serving || serving > 0 && !slices.ContainsFunc(p.Members, active)
 	})
 }
 
 // arrivals returns the pods that wait at their gates, and are up in all pools that they belong to. A pod that
-// want drains with its node is not waited for.
+// want drains with its node is not waited for. Nor is a port on which no member is up: there is no request to lose.
 func (b backends) arrivals(s *corev1.Service, want ltm.Service, has ltm.State) map[types.UID]bool {
 	up := map[types.UID]bool{}
 	for uid, p := range b.gated {
@@ -187,6 +217,9 @@ func (b backends) arrivals(s *corev1.Service, want ltm.Service, has ltm.State) m
 			continue
 		}
 		members := membersOf(has, ltm.Protocol(p.Protocol), uint16(p.Port))
+		if !slices.ContainsFunc(members, ltm.MemberState.Serves) {
+			continue
+		}
 		b.each(p, func(e endpoint, port uint16, _ bool) {
 			addr := netip.AddrPortFrom(e.address, port)
 			if up[e.uid] && !drains(want, addr) && !slices.ContainsFunc(members, func(m ltm.MemberState) bool {

@@ -12,14 +12,31 @@ import (
 )
 
 // notice is an Event that is yet to be recorded.
-type notice struct{ kind, reason, text string }
+type notice struct {
+	kind, reason, text string
+	shown              shown
+}
+
+// shown says which condition of the Service has a notice too. `drover status` and `drover check` read those.
+type shown int
+
+const (
+	trouble     shown = iota + 1 // lbconfig.ConditionTrouble
+	refused                      // the same, with lbconfig.ReasonRefused
+	fromEarlier                  // lbconfig.ConditionKept
+)
+
+func (n notice) as(s shown) notice {
+	n.shown = s
+	return n
+}
 
 func warning(reason, format string, args ...any) notice {
-	return notice{corev1.EventTypeWarning, reason, fmt.Sprintf(format, args...)}
+	return notice{kind: corev1.EventTypeWarning, reason: reason, text: fmt.Sprintf(format, args...)}
 }
 
 func normal(reason, format string, args ...any) notice {
-	return notice{corev1.EventTypeNormal, reason, fmt.Sprintf(format, args...)}
+	return notice{kind: corev1.EventTypeNormal, reason: reason, text: fmt.Sprintf(format, args...)}
 }
 
 // remindAfter is how often a warning that lasts is recorded. The API keeps an Event for an hour.

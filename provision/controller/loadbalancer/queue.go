@@ -17,7 +17,9 @@ type queue struct {
 
 // newQueue returns a queue that ends with ctx. It waits up to longest before it retries an object.
 func newQueue(ctx context.Context, longest time.Duration) queue {
-	q := workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[ltm.Key](longest/32, longest))
+	fair := workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[ltm.Key]{Queue: &inTurn{waiting: map[string][]ltm.Key{}}})
+	q := workqueue.NewTypedRateLimitingQueueWithConfig(workqueue.NewTypedItemExponentialFailureRateLimiter[ltm.Key](longest/32, longest),
+		workqueue.TypedRateLimitingQueueConfig[ltm.Key]{DelayingQueue: workqueue.NewTypedDelayingQueueWithConfig(workqueue.TypedDelayingQueueConfig[ltm.Key]{Queue: fair})})
 	context.AfterFunc(ctx, q.ShutDown)
 	return queue{q}
 }
@@ -42,4 +44,33 @@ func (q queue) work(ctx context.Context, workers int, do func(context.Context, l
 		})
 	}
 	all.Wait()
+}
+
+// inTurn is the order of a queue: the namespaces take turns, so that one with many objects delays no other.
+type inTurn struct {
+	namespaces []string
+	waiting    map[string][]ltm.Key
+	count      int
+}
+
+func (q *inTurn) Touch(ltm.Key) {}
+
+func (q *inTurn) Len() int { return q.count }
+
+func (q *inTurn) Push(key ltm.Key) {
+	if len(q.waiting[key.Namespace]) == 0 {
+		q.namespaces = append(q.namespaces, key.Namespace)
+	}
+	q.waiting[key.Namespace], q.count = append(q.waiting[key.Namespace], key), q.count+1
+}
+
+func (q *inTurn) Pop() ltm.Key {
+	namespace := q.namespaces[0]
+	keys := q.waiting[namespace]
+	if q.namespaces, q.count = q.namespaces[1:], q.count-1; len(keys) > 1 {
+		q.namespaces, q.waiting[namespace] = append(q.namespaces, namespace), keys[1:]
+	} else {
+		delete(q.waiting, namespace)
+	}
+	return keys[0]
 }

@@ -2,6 +2,7 @@ package loadbalancer
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -10,19 +11,23 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
 
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/controller/loop"
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 	"github.com/droverctl/drover/provision/internal/bigip/ltm"
+	"github.com/droverctl/drover/provision/internal/wait"
 )
 
 // session is the loop's work with one version of the settings, during one term as the leader.
 type session struct {
 	loop.Env
 	caches
-	config  lbconfig.Config
-	timing  timing
-	report  *reporter
-	devices []*device
+	config   lbconfig.Config
+	timing   timing
+	report   *reporter
+	devices  []*device
+	rests    *rests
+	awaiting sync.Map // the keys of Services: see awaitPods
 
 	records queue // Services, for their finalizers and statuses
 	gates   queue // pods
@@ -30,14 +35,15 @@ type session struct {
 }
 
 // newSession makes no request, and starts nothing.
-func newSession(env loop.Env, t timing, settings []byte) (*session, error) {
+func newSession(env loop.Env, t timing, settings []byte, logins map[string]lbconfig.Login) (*session, error) {
 	config, err := lbconfig.Parse(settings)
 	if err != nil {
 		return nil, err
 	}
 	s := &session{Env: env, config: config, timing: t, report: &reporter{env: env, said: map[topic]map[notice]time.Time{}}}
+	s.rests = &rests{configMaps: env.API.CoreV1().ConfigMaps(metav1.NamespaceSystem)}
 	for _, c := range config.Devices {
-		d, err := newDevice(s, c)
+		d, err := newDevice(s, c.With(logins[c.Name]))
 		if err != nil {
 			return nil, err
 		}
@@ -63,8 +69,15 @@ func (s *session) run(ctx context.Context) {
 			return
 		}
 	}
+	for err := s.rests.read(ctx); err != nil; err = s.rests.read(ctx) {
+		s.Log.Error("Services are not balanced until the freed addresses can be read", "configmap", lbconfig.RestsName, "err", err)
+		if wait.Sleep(ctx, s.timing.retry) != nil {
+			return
+		}
+	}
 	s.Log.Info("balancing Services", "bigips", len(s.devices), "members", s.config.Members)
 	for _, d := range s.devices {
+		d.book.services = s.services
 		all.Go(func() { d.run(ctx) })
 	}
 	all.Go(func() { s.records.work(ctx, 2, s.record) })
@@ -81,7 +94,7 @@ func (s *session) informers() (all []cache.Controller) {
 	}
 	s.services = inform(cache.InformerOptions{
 		ListerWatcher: listWatch(s.API, s.API.CoreV1().Services(metav1.NamespaceAll), "", ""),
-		ObjectType:    &corev1.Service{}, Transform: transform(slimService), Handler: onChange(s.serviceChanged),
+		ObjectType:    &corev1.Service{}, Transform: transform(s.slimService), Handler: onChange(s.serviceChanged),
 		Indexers: cache.Indexers{byNamespace: cache.MetaNamespaceIndexFunc, byAddress: index(addressesOf)},
 	})
 	s.slices = inform(cache.InformerOptions{
@@ -90,15 +103,21 @@ func (s *session) informers() (all []cache.Controller) {
 		Indexers: cache.Indexers{byService: index(func(s *slice) []string { return []string{s.service.String()} })},
 	})
 	s.pods = inform(cache.InformerOptions{
-		ListerWatcher: listWatch(s.API, s.API.CoreV1().Pods(metav1.NamespaceAll), lbconfig.NamespaceLabel, ""),
+		ListerWatcher: listWatch(s.API, s.API.CoreV1().Pods(metav1.NamespaceAll), "", ""),
 		ObjectType:    &corev1.Pod{}, Transform: transform(slimPod), Handler: onChange(s.podChanged),
-		Indexers: cache.Indexers{byNamespace: index(func(p *pod) []string {
+		Indexers: cache.Indexers{byAddress: index(func(p *pod) []string { return strings.Fields(p.address) }), byNamespace: index(func(p *pod) []string {
 			if !p.closed {
 				return nil
 			}
 			return []string{p.Namespace}
 		})},
 	})
+	if s.config.PodCIDR.IsValid() {
+		s.hosts = inform(cache.InformerOptions{
+			ListerWatcher: listWatch(s.API, s.API.CoreV1().ConfigMaps(metav1.NamespaceSystem), "", "metadata.name="+manifests.AddressesName),
+			ObjectType:    &corev1.ConfigMap{}, Handler: onChange(func(*corev1.ConfigMap) { s.enqueueAll(s.devices...) }), Indexers: cache.Indexers{},
+		})
+	}
 	which := "spec.unschedulable=true"
 	if s.config.Members == lbconfig.Nodes {
 		which = ""
@@ -137,6 +156,14 @@ func (s *session) sliceChanged(one *slice) {
 }
 
 func (s *session) podChanged(p *pod) {
+	for key := range s.awaiting.Range {
+		if key := key.(ltm.Key); key.Namespace == p.Namespace {
+			s.enqueue(key)
+		}
+	}
+	if p.Labels == nil {
+		return
+	}
 	s.gates.Add(ltm.Key{Namespace: p.Namespace, Name: p.Name})
 	for _, svc := range s.selecting(p) {
 		s.enqueue(keyOf(svc))

@@ -3,6 +3,7 @@ package loadbalancer
 import (
 	"fmt"
 	"net/netip"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -37,8 +38,9 @@ func translated(edit func(*corev1.Service), pods []string, nodes ...string) stri
 	for _, n := range nodes {
 		from.kind, from.nodes = lbconfig.Nodes, append(from.nodes, slimNode(newNode(n)))
 	}
-	service, notices := translate(slimService(newService("web", edit)), from)
-	text := fmt.Sprintf("%+v", service)
+	service, notices := translate((&session{config: lbconfig.Config{Default: true}}).slimService(newService("web", edit)), from)
+	text := strings.ReplaceAll(fmt.Sprintf("%+v", service), " KeepSource:[] Near:[]", "")
+	text = regexp.MustCompile(` Unfit:\[.*?]`).ReplaceAllString(text, "")
 	for _, n := range notices {
 		text += " " + n.reason
 	}
@@ -70,7 +72,7 @@ func TestWhichServicesAreServed(t *testing.T) {
 		"ours, replaced without the finalizer": {at("192.0.0.1"), true, false},
 		"another type":                         {func(s *corev1.Service) { s.Spec.Type = corev1.ServiceTypeNodePort }, false, false},
 	} {
-		s := slimService(newService("web", c.edit))
+		s := new(session).slimService(newService("web", c.edit))
 		if a, b := serves(lbconfig.Config{Default: true, Devices: devices}, s), serves(lbconfig.Config{Devices: devices}, s); a != c.asDefault || b != c.asNot {
 			t.Errorf("%s: served as the default: %t, otherwise: %t", name, a, b)
 		}
@@ -85,16 +87,16 @@ func TestFieldsOfAService(t *testing.T) {
 		s.Spec.Ports = append(s.Spec.Ports, corev1.ServicePort{Protocol: corev1.ProtocolUDP, Port: 53}, corev1.ServicePort{Protocol: corev1.ProtocolSCTP, Port: 9})
 		s.Annotations = map[string]string{lbconfig.AnnotationMonitor: "/healthz", lbconfig.AnnotationIdleTimeout: "1h"}
 	}, one), "Ports:[{Protocol:TCP Port:80 HTTP:false Monitor:{Kind:http Port:0 Path:/healthz Interval:0s} Members:[{Addr:10.0.0.1:8080 Draining:false}]} "+
-		"{Protocol:UDP Port:53 HTTP:false Monitor:{Kind: Port:0 Path: Interval:0s} Members:[{Addr:10.0.0.1:8080 Draining:false}]}] "+
-		"SourceRanges:[10.1.0.0/16] Affinity:3h0m0s KeepSource:true IdleTimeout:1h0m0s} SourceKept UnsupportedPort")
+		"{Protocol:UDP Port:53 HTTP:false Monitor:{Kind:none Port:0 Path: Interval:0s} Members:[{Addr:10.0.0.1:8080 Draining:false}]}] "+
+		"SourceRanges:[10.1.0.0/16] Affinity:3h0m0s IdleTimeout:1h0m0s} UnsupportedPort")
 	expectEnd(t, translated(func(s *corev1.Service) {
 		s.Annotations = map[string]string{
 			lbconfig.AnnotationMonitor: "/a\r\nb", lbconfig.AnnotationIdleTimeout: "long", corev1.AnnotationLoadBalancerSourceRangesKey: "010.0.0.0/8",
 		}
-	}, one), "SourceRanges:[::/128] Affinity:0s KeepSource:false IdleTimeout:0s} InvalidSourceRange InvalidAnnotation InvalidAnnotation")
+	}, one), "SourceRanges:[::/128] Affinity:0s IdleTimeout:0s} InvalidSourceRange NoSourceRange InvalidAnnotation InvalidAnnotation")
 }
 
-const plainEnd = "]}] SourceRanges:[] Affinity:0s KeepSource:false IdleTimeout:0s}"
+const plainEnd = "]}] SourceRanges:[] Affinity:0s IdleTimeout:0s}"
 
 func TestLastPodsServeWhileTheyTerminate(t *testing.T) {
 	expectEnd(t, translated(func(*corev1.Service) {}, []string{"1 terminating", "2 stopped", "3 unready"}),
@@ -115,5 +117,5 @@ func TestPainNotReadyNodesKept(t *testing.T) {
 		port(s)
 		s.Spec.ExternalTrafficPolicy, s.Spec.HealthCheckNodePort = corev1.ServiceExternalTrafficPolicyLocal, 31000
 	}, pods, "1", "2 cordoned", "3 unready", "4"), "Monitor:{Kind:http Port:31000 Path:/healthz Interval:0s} "+
-		"Members:[{Addr:10.9.0.1:30080 Draining:true} {Addr:10.9.0.2:30080 Draining:false}]}] SourceRanges:[] Affinity:0s KeepSource:true IdleTimeout:0s} SourceKept")
+		"Members:[{Addr:10.9.0.1:30080 Draining:true} {Addr:10.9.0.2:30080 Draining:false}]}] SourceRanges:[] Affinity:0s IdleTimeout:0s}")
 }

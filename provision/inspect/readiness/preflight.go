@@ -61,7 +61,7 @@ func Preflight(ctx context.Context, c *inventory.Cluster, o fleet.Options) (Surv
 		}
 	}
 	v.Capacity = capacityOfNew(v)
-	in.ServicesLogins = s.servicesLogins(ctx)
+	in.ServicesLogins, in.ServicesWarnings = s.servicesLogins(ctx)
 	var err error
 	if in.Reach, err = s.reachable(ctx, in.Facts, v.Unreachable, mayHavePassword(c, v.Facts)); err == nil {
 		in.Puppet, err = s.managedOnNewHosts(ctx, in.Facts)

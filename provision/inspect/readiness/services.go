@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/droverctl/drover/provision/internal/bigip/selfcheck"
 	"github.com/droverctl/drover/provision/internal/checks/capacity"
 	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
@@ -41,19 +42,27 @@ func (s surveyor) addressesLeft(ctx context.Context, access *cluster.Client, all
 	return warnings
 }
 
-// servicesLogins returns, by name, why BIG-IPs cannot be used. Without a connected master nothing is tried.
-func (s surveyor) servicesLogins(ctx context.Context) map[string]error {
+// servicesLogins returns, by name, why BIG-IPs cannot be used, and what the reading half of the selftest finds on the
+// others. Without a connected master nothing is tried.
+func (s surveyor) servicesLogins(ctx context.Context) (failed map[string]error, found map[string][]string) {
 	masters, devices := s.Access(nil, s.Cluster.KubeMasters).Masters, lbservices.Devices(s.Cluster)
 	if len(masters) == 0 {
-		return nil
+		return nil, nil
 	}
 	// Any UID shows whether the partition can be read, and a new cluster has none yet.
 	_, errs := lbservices.ReadAll(ctx, masters, devices, "preflight")
-	failed := map[string]error{}
+	failed, found = map[string]error{}, map[string][]string{}
 	for i, d := range devices {
 		if errs[i] != nil {
 			failed[d.Name] = errs[i]
+			continue
+		}
+		report, _ := selfcheck.Test{Cluster: s.Cluster.Name, Device: d, Units: lbservices.Units(ctx, masters, d), OnlyRead: true}.Run(ctx) // the settings have just worked
+		for _, r := range report.Results {
+			if r.Err != nil || r.Outcome == selfcheck.Warning {
+				found[d.Name] = append(found[d.Name], r.Text)
+			}
 		}
 	}
-	return failed
+	return failed, found
 }

@@ -53,7 +53,7 @@ func (o *Observation) runningProblems() (ps problems) {
 	return ps
 }
 
-// unservedProblems names the Services of type LoadBalancer that have no ready pod. `drover check` does not, because
+// unservedProblems names the Services of type LoadBalancer that have no ready pod, or no member up. For `drover check` that is no fault, because
 // `drover apply` cannot mend that.
 func (o *Observation) unservedProblems(ctx context.Context) (ps problems) {
 	ctx, cancel := wait.WithTimeout(ctx, diagnostics.Limit)
@@ -61,6 +61,9 @@ func (o *Observation) unservedProblems(ctx context.Context) (ps problems) {
 	found := o.State.API.Balancing.WithPods(ctx, o.State.Access)
 	if found.PodsErr != nil {
 		ps.add(harmLater, "`drover bigip services` shows the pools", "whether the Services of type LoadBalancer have pods is not known: %v", found.PodsErr)
+	}
+	for _, text := range found.Unserved() {
+		ps.add(harmClients, "`drover bigip services` shows the members, and `kubectl describe service` the Events", "%s", text)
 	}
 	var names []string
 	empty := found.Empty(o.Source.Now())
@@ -76,5 +79,6 @@ func (o *Observation) unservedProblems(ctx context.Context) (ps problems) {
 
 // Notices returns Status.Notices for a day.
 func (o *Observation) Notices(today time.Time) []string {
-	return inventory.SupportNotices(today, func(component string) []string { return versions.Running(o.Cluster, o.State.Probes, component) })
+	running := func(component string) []string { return versions.Running(o.Cluster, o.State.Probes, component) }
+	return append(inventory.SupportNotices(today, running), listing.First(o.State.API.Balancing.Warnings(), 10)...)
 }

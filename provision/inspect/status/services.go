@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
@@ -103,7 +104,7 @@ func (o *Observation) Services(ctx context.Context) ServicesStatus {
 		}
 		out.BigIPs = append(out.BigIPs, f5)
 	}
-	out.Problems = append(out.Problems, found.Faults(o.Cluster, o.Source.Now())...)
+	out.Problems = slices.Concat(out.Problems, found.Faults(o.Cluster, o.Source.Now()), found.Warnings())
 	return out
 }
 

@@ -30,7 +30,8 @@ type Status struct {
 	Problems []string `json:"problems"`
 	// Unasked names the units that a setting keeps drover from asking. That is no problem, but not all is known to be well.
 	Unasked []string `json:"unasked,omitempty"`
-	// Notices name the versions that run and are at the end of their support. That is no problem either.
+	// Notices name the versions that run and are at the end of their support, and the Services that ask for what the
+	// inventory does not allow. That is no problem either.
 	Notices []string `json:"notices,omitempty"`
 
 	rules   problems // firewall rules that block the API port

@@ -73,7 +73,7 @@ func (o draining) Plan(in operation.Input) (*operation.Proposal, error) {
 	}
 	p := &operation.Proposal{Problems: o.Options.Check(o.pods.Load, o.Nodes...)}
 	p.Warnings = o.lastPods()
-	o.Options.Balanced = len(in.Cluster.ServingBigIPs()) > 0
+	o.Options.Balanced = lbservices.Devices(in.Cluster)
 	for _, name := range o.Nodes {
 		cordon := removal.Cordon(name, true)
 		// drover does not connect to the nodes here, so only kubelet heartbeats show whether one is running.

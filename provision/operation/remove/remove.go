@@ -13,6 +13,7 @@ import (
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/core/desired"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/internal/core/steps/reset"
@@ -290,7 +291,7 @@ func keptCredentials(n removal.Node, kubernetes string, now func() time.Time) st
 func (r *removing) removal() removal.Steps {
 	in := r.in.Removal
 	in.Nodes, in.Drain, in.Services, in.Lists = r.p.Leaving, r.Drain, r.in.Cluster.ServiceCIDR, r.balancerIDs()
-	in.Drain.Balanced = len(r.in.Cluster.ServingBigIPs()) > 0
+	in.Drain.Balanced = lbservices.Devices(r.in.Cluster)
 	// drover reads routes only from BIG-IPs that it manages over SSH and can reach. Blind means that there are
 	// others. forgotten lists the steps that remove the nodes as BGP neighbors from the readable ones.
 	var forgotten []plan.ID

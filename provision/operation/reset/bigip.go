@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
-	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/core/desired"
 	"github.com/droverctl/drover/provision/internal/core/lbservices"
@@ -85,11 +84,7 @@ func neighborsRemoved(peering bgp.Peering, f5 string, needs []plan.ID) resource.
 			if err != nil {
 				return err
 			}
-			// imish is the BIG-IP's routing shell, and -r 0 selects the default route domain. Paste adds the
-			// commands that enter configuration mode and save the result.
-			lines := bgp.Paste(strings.Split(c.Before["to remove"], "\n"))
-			_, err = shell.Run(ctx, host.Cmd{Argv: []string{"imish", "-r", "0"}, Stdin: strings.NewReader(strings.Join(lines, "\n") + "\n")})
-			return err
+			return bgp.Enter(ctx, shell, bgp.Paste(strings.Split(c.Before["to remove"], "\n")))
 		},
 	}
 }

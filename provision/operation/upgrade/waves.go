@@ -11,6 +11,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/internal/core/desired"
+	"github.com/droverctl/drover/provision/internal/core/lbservices"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/steps/removal"
 	"github.com/droverctl/drover/provision/internal/core/versions"
@@ -202,7 +203,7 @@ func cordon(node string, needs []plan.ID) resource.Step {
 // drain returns the step of `drover node drain`, without its limit of one node at a time.
 func (u *upgrading) drain(node string, cordons []plan.ID) resource.Step {
 	how := u.Drain
-	how.Balanced = len(u.in.Cluster.ServingBigIPs()) > 0
+	how.Balanced = lbservices.Devices(u.in.Cluster)
 	if n := u.in.Observed.Node(node); n.Cordoned && n.CordonedFor != kube.Upgrade {
 		how.IfStuck = removal.LeftCordoned // as it was
 	}

@@ -14,6 +14,7 @@ type user struct {
 	name, password string
 	role           Role
 	partition      string // "" is all
+	expired        bool   // its password
 }
 
 func root() *user { return &user{name: "root", role: Administrator} }
@@ -115,6 +116,9 @@ func login(c *call) (any, error) {
 	u := d.users[text(c.body["username"])]
 	if u == nil || u.password != text(c.body["password"]) {
 		return nil, unauthorized("Authentication failed.")
+	}
+	if u.expired {
+		return nil, unauthorized("Password expired. Update password via /mgmt/shared/authz/users.")
 	}
 	if d.validTokens(u.name) >= maxTokens {
 		return nil, &refusal{status: 400, form: restjavad, message: "user " + u.name + " has reached maximum active login tokens"}

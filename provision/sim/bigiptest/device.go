@@ -84,7 +84,7 @@ const (
 func (d *Device) AddUser(name, password string, role Role, partition string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.users[name] = &user{name, password, role, partition}
+	d.users[name] = &user{name: name, password: password, role: role, partition: partition}
 }
 
 // AddPartition adds a partition unless it exists, on both units of a pair, and saves the configuration.

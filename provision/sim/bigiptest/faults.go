@@ -28,6 +28,7 @@ const (
 func RestartPhases() []Phase { return []Phase{Away, WebRestarting, NotRegistered, MCPDLost, Loading} }
 
 type faults struct {
+	denied    []string
 	phase     Phase // "" is Running
 	restarted time.Time
 	each      time.Duration // of the restart's phases; 0 if there is no restart
@@ -163,4 +164,19 @@ func (p Phase) disturbance(r *http.Request) error {
 		return noCredentials(r.URL.Path)
 	}
 	return nil
+}
+
+// Deny denies to all but administrators the requests that begin with one of these texts, such as "GET sys/ready". What the
+// role Manager may do outside its partition's objects is not known. Without a text it takes that back.
+func (d *Device) Deny(requests ...string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.faults.denied = requests
+}
+
+// ExpirePassword has a user's password be as that of a new user: it must be changed before the first login.
+func (d *Device) ExpirePassword(name string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.users[name].expired = true
 }

@@ -106,7 +106,7 @@ func kinds() map[string]*kind {
 			"nagle":"disabled", "resetOnTimeout":"enabled", "timeWaitRecycle":"enabled"`, "", "tcp", "f5-tcp-progressive"),
 		derived(profiles, "udp", `"allowNoPayload":"disabled", "datagramLoadBalancing":"disabled", "idleTimeout":"60"`, "", "udp"),
 		derived(profiles, "http", `"insertXforwardedFor":"disabled", "proxyType":"reverse", "redirectRewrite":"none",
-			"serverAgentName":"BigIP"`, "", "http"),
+			"serverAgentName":"BigIP", "enforcement":{"maxHeaderCount":64, "maxHeaderSize":32768}`, "", "http"),
 		derived(profiles, "websocket", `"masking":"selective"`, "", "websocket"),
 		derived(profiles, "ftp", `"port":20, "security":"disabled", "translateExtended":"enabled"`, "", "ftp"),
 		derived(profiles, "client-ssl", `"ciphers":"DEFAULT", "sniDefault":"false"`, "serverName", "clientssl"),

@@ -4,19 +4,33 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // PairOptions describe the sync-failover group of a pair.
 type PairOptions struct {
 	Group    string // its name; default "failover"
 	AutoSync bool   // each write reaches the peer at once
+	// OtherPending gives the units a sync-only group that always has changes pending, as datasync-global-dg often has.
+	OtherPending bool
+	// Lag is how many readings of the status say "Not All Devices Synced" after each sync.
+	Lag int
 }
 
 type group struct {
 	PairOptions
 	units   [2]*Device
 	active  *Device
-	pending map[*Device]bool // the units with changes that their peer lacks
+	pending map[*Device]bool   // the units with changes that their peer lacks
+	commits map[*Device]commit // the last change that each unit has
+	synced  commit             // the last that both had
+	lagging int
+}
+
+// commit is a change of the configuration. The clock of a group counts seconds, and each change takes one.
+type commit struct {
+	by *Device
+	at int
 }
 
 // Pair makes two devices with different hostnames a pair, of which a is active and gives b its
@@ -26,9 +40,10 @@ func Pair(a, b *Device, o PairOptions) {
 	if o.Group == "" {
 		o.Group = "failover"
 	}
-	g := &group{PairOptions: o, units: [2]*Device{a, b}, active: a, pending: map[*Device]bool{}}
+	g := &group{PairOptions: o, units: [2]*Device{a, b}, active: a, pending: map[*Device]bool{}, commits: map[*Device]commit{a: {a, 0}}}
 	a.group, b.group, b.mu = g, g, a.mu
 	g.sync(a)
+	g.lagging = 0
 	b.saved = b.store.snapshot()
 }
 
@@ -71,6 +86,7 @@ func (g *group) failover() {
 }
 
 func (g *group) wrote(d *Device, changes []change) {
+	g.commits[d] = commit{d, max(g.commits[d].at, g.commits[g.peer(d)].at) + 1}
 	switch to := g.peer(d); {
 	case !g.AutoSync || !g.connected():
 		g.pending[d] = true
@@ -82,6 +98,7 @@ func (g *group) wrote(d *Device, changes []change) {
 		}
 		to.store.commit()
 		to.notify()
+		g.commits[to], g.synced, g.lagging = g.commits[d], g.commits[d], g.Lag
 	}
 }
 
@@ -94,6 +111,7 @@ func (g *group) sync(from *Device) {
 	to.store.commit()
 	to.notify()
 	clear(g.pending)
+	g.commits[to], g.synced, g.lagging = g.commits[from], g.commits[from], g.Lag
 }
 
 // configSync runs "config-sync to-group G" or "from-group". Unverified: without a connection to the
@@ -143,6 +161,18 @@ func readCluster(c *call) (any, error) {
 	case "cm/sync-status":
 		return status(c, d.syncStatus()), nil
 	}
+	if g := d.group; g != nil && c.path == "cm/device-group/~Common~"+g.Group+"/stats" {
+		rows := props{}
+		when := func(c commit) string { return time.Unix(1e9+int64(c.at), 0).UTC().Format("2006-01-02T15:04:05.000Z") }
+		name := func(d *Device) string { return "/Common/" + d.options.Hostname }
+		for _, unit := range g.units {
+			rows["https://localhost/mgmt/tm/cm/device-group/~Common~"+g.Group+"/~Common~"+g.Group+":"+escape(name(unit))+"/stats"] = nested(props{
+				"device": name(unit), "devicegroup": "/Common/" + g.Group, "commitIdOriginator": name(g.commits[unit].by), "commitIdTime": when(g.commits[unit]),
+				"lssOriginator": name(g.synced.by), "lssTime": when(g.synced),
+			})
+		}
+		return nested(rows), nil
+	}
 	for _, o := range append(devices, groups...) {
 		if o["selfLink"] == c.link(c.path) {
 			return o, nil
@@ -172,21 +202,34 @@ func (d *Device) syncStatus() props {
 		return props{"color": "green", "mode": "standalone", "status": "Standalone", "summary": " "}
 	}
 	color, state, summary := "green", "In Sync", "All devices in the device group are in sync"
-	var advice []string
+	conflict := fmt.Sprintf("There is a possible change conflict between %s and %s.", g.units[0].options.Hostname, g.units[1].options.Hostname)
+	var texts []string
+	add := func(group string, from *Device) {
+		if texts = append(texts, fmt.Sprintf("%s (%s): %s", group, state, summary)); from != nil {
+			texts = append(texts, fmt.Sprintf(" - Recommended action: Synchronize %s to group %s", from.options.Hostname, group))
+		}
+	}
 	switch {
 	case !g.connected():
 		color, state, summary = "red", "Disconnected", " "
-	case len(g.pending) > 1:
-		color, state, summary = "red", "Changes Pending", "There is a possible change conflict between the devices."
-	case len(g.pending) == 1:
-		color, state, summary = "blue", "Changes Pending", "There are changes that are not synchronized."
-		for unit := range g.pending {
-			advice = append(advice, fmt.Sprintf(" - Recommended action: Synchronize %s to group %s", unit.options.Hostname, g.Group))
-		}
+		add(g.Group, nil)
+	case len(g.pending) > 0: // Unverified: that these are the words for changes on one unit, and the advice for changes on both.
+		color, state, summary = "red", "Changes Pending", conflict
+		add(g.Group, slices.MaxFunc(g.units[:], func(a, b *Device) int { return g.commits[a].at - g.commits[b].at }))
+	case g.lagging > 0:
+		g.lagging--
+		color, state, summary = "yellow", "Not All Devices Synced", g.peer(g.synced.by).options.Hostname+" did not receive last sync successfully"
+		add(g.Group, nil)
+	case !g.OtherPending: // while another group is pending, one that is in sync is left out
+		add(g.Group, nil)
+	}
+	if g.OtherPending && g.connected() {
+		color, state, summary = "red", "Changes Pending", conflict
+		add("datasync-global-dg", g.units[1])
 	}
 	const details = "https://localhost/mgmt/tm/cm/syncStatus/0/details"
 	lines := props{}
-	for i, line := range append([]string{fmt.Sprintf("%s (%s): %s", g.Group, state, summary)}, advice...) {
+	for i, line := range texts {
 		lines[fmt.Sprint(details, "/", i)] = nested(props{"details": line})
 	}
 	return props{"color": color, "mode": "high-availability", "status": state, "summary": summary, details: nested(lines)}

@@ -157,6 +157,10 @@ func render(c *call, o *object) props {
 		p["monitor"] = rule + " "
 	}
 	switch o.kind.space {
+	case folders:
+		if g := c.device.group; g != nil && p["inheritedDevicegroup"] == "true" {
+			p["deviceGroup"] = "/Common/" + g.Group
+		}
 	case monitors:
 		p["generation"] = 0
 	case nodes, members:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,7 +25,8 @@ type call struct {
 
 func newCall(d *Device, r *http.Request, body []byte) *call {
 	c := &call{device: d, request: r, raw: body, path: strings.TrimPrefix(strings.TrimSuffix(r.URL.Path, "/"), "/mgmt/tm/")}
-	if json.Unmarshal(body, &c.body) != nil {
+	// A device keeps the escapes of &, < and > as they are.
+	if json.Unmarshal([]byte(strings.NewReplacer(`\u0026`, `\\u0026`, `\u003c`, `\\u003c`, `\u003e`, `\\u003e`).Replace(string(body))), &c.body) != nil {
 		c.body = nil
 	}
 	return c
@@ -98,6 +100,9 @@ func (c *call) route() (any, error) {
 	method := c.request.Method
 	if c.body == nil && method != http.MethodGet && method != http.MethodDelete {
 		return nil, badRequest("Found invalid JSON body in the request.")
+	}
+	if !c.console && !c.user.administers() && slices.ContainsFunc(c.device.faults.denied, func(d string) bool { return strings.HasPrefix(method+" "+c.path, d) }) {
+		return nil, forbidden(c)
 	}
 	if id, ok := below(c.path, "/mgmt/shared/authz/tokens"); ok {
 		return serveTokens(c, id)

@@ -1,6 +1,7 @@
 package bigiptest
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 )
@@ -13,6 +14,8 @@ func readSystem(c *call) (any, error) {
 		ready, phase = "no", "base"
 	}
 	switch c.path {
+	case "auth/user/" + c.user.name:
+		return props{"name": c.user.name, "partitionAccess": []props{{"name": cmp.Or(c.user.partition, "all-partitions"), "role": c.user.role}}}, nil
 	case "/mgmt/shared/echo", "/mgmt/shared/echo/available", "sys/available", "cm/available":
 		return props{}, nil
 	case "sys":

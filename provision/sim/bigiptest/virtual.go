@@ -96,7 +96,7 @@ func reference(entry props) string {
 	if entry["partition"] != nil {
 		return fullPath(entry, "")
 	}
-	return cmp.Or(text(entry["fullPath"]), text(entry["name"]))
+	return text(entry["name"]) // a device ignores "fullPath"
 }
 
 func settleProfiles(e edit, o *object) error {
@@ -104,8 +104,14 @@ func settleProfiles(e edit, o *object) error {
 	has := map[string]bool{}
 	attach := func(name, context string) error {
 		p, err := e.use(o, profiles, "profile", name)
-		if err == nil && has["http"] && p.kind.last() == "http" { // Unverified: the text.
-			err = invalid("01070097:3: Virtual server %s lists duplicate profiles.", o.path)
+		for _, side := range []string{"clientside", "serverside"} {
+			if err != nil || !hasWord("http tcp udp", p.kind.last()) || context != side && cmp.Or(context, "all") != "all" {
+				continue
+			}
+			if has[p.kind.last()+side] {
+				err = invalid("01070097:3: Virtual server %s lists duplicate profiles.", o.path)
+			}
+			has[p.kind.last()+side] = true
 		}
 		if err == nil {
 			has[p.kind.last()] = true
@@ -115,6 +121,9 @@ func settleProfiles(e edit, o *object) error {
 		return err
 	}
 	for _, entry := range entries(o.props["profiles"]) {
+		if entry["name"] == nil { // Unverified for profiles: the text is that for other lists.
+			return badRequest("one or more configuration identifiers must be provided")
+		}
 		if err := attach(reference(entry), text(entry["context"])); err != nil {
 			return err
 		}

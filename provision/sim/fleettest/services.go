@@ -77,6 +77,24 @@ func (s *Services) settings() object {
 	return s.fleet.api.objects[kind{"", "v1", "Secret", "secrets", true}]["kube-system/"+lbconfig.SecretName]["data"].(object)
 }
 
+// Settings returns the text of the controller's settings.
+func (s *Services) Settings() string {
+	s.fleet.api.mu.Lock()
+	defer s.fleet.api.mu.Unlock()
+	text, _ := base64.StdEncoding.DecodeString(s.settings()[lbconfig.SecretKey].(string))
+	return string(text)
+}
+
+// Warn records an Event in a namespace, as the controller does when it cannot use the BIG-IP f5-a.
+func (s *Services) Warn(namespace, text string) {
+	s.fleet.api.mu.Lock()
+	defer s.fleet.api.mu.Unlock()
+	s.fleet.api.put(servicesKinds()[0], namespace+"/unusable", object{
+		"kind": "Event", "apiVersion": "v1", "metadata": object{"name": "unusable", "namespace": namespace}, "type": "Warning", "message": text,
+		"source": object{"component": "drover-controller"}, "involvedObject": object{"kind": "Secret", "name": lbconfig.SecretName, "fieldPath": "f5-a"},
+	})
+}
+
 // DamageSettings makes the controller's settings unreadable.
 func (s *Services) DamageSettings() {
 	s.fleet.api.mu.Lock()
@@ -124,10 +142,7 @@ func (s *Services) Remove(names ...string) {
 // asController calls do with a balancer for the cluster. An error ends the test.
 func (s *Services) asController(do func(*ltm.Balancer) error) {
 	tb := s.fleet.tb
-	s.fleet.api.mu.Lock()
-	text, _ := base64.StdEncoding.DecodeString(s.settings()[lbconfig.SecretKey].(string))
-	s.fleet.api.mu.Unlock()
-	config, err := lbconfig.Parse(text)
+	config, err := lbconfig.Parse([]byte(s.Settings()))
 	if err != nil {
 		tb.Fatal(err)
 	}

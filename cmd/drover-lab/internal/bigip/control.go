@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"time"
 
@@ -28,6 +29,9 @@ const (
 	Writes       Verb = "writes"  // fills Reply.Text with a line for each write
 	API          Verb = "api"     // keep the API in Command.Phase
 	Restart      Verb = "restart" // restart the daemons of the API, which takes Command.Duration
+	Slow         Verb = "slow"    // each write takes Command.Duration
+	ByPath       Verb = "by-path" // take "fullPath" for the name of a virtual server's profile
+	ByName       Verb = "by-name" // no longer
 	ExpireTokens Verb = "expire-tokens"
 	Failover     Verb = "failover" // the active unit of a pair becomes the standby
 )
@@ -45,6 +49,7 @@ type Command struct {
 type Account struct {
 	Units                     []string // the name of one router, or of the two of a pair; the first begins as active
 	Partition, User, Password string
+	Networks                  []netip.Prefix // of its virtual addresses, which the gateway routes to the first unit
 }
 
 // Reply is the answer to a Command.

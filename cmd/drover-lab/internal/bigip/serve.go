@@ -150,6 +150,10 @@ func (u *unit) do(c Command) (r Reply, err error) {
 		u.device.SetPhase(c.Phase)
 	case Restart:
 		u.device.Restart(c.Duration / time.Duration(len(bigiptest.RestartPhases())))
+	case Slow:
+		u.delay.Store(int64(c.Duration))
+	case ByPath, ByName:
+		u.byPath.Store(c.Verb == ByPath)
 	case ExpireTokens:
 		u.device.ExpireTokens()
 	case Failover:

@@ -31,7 +31,10 @@ type unit struct {
 	network   *traffic.Network
 	plane     *traffic.Plane
 	prober    *traffic.Prober
-	written   atomic.Bool // the plane may be behind a write
+	byPath    atomic.Bool   // see ByPath
+	delay     atomic.Int64  // of a write, in nanoseconds
+	writers   chan struct{} // one for each write that is being delayed
+	written   atomic.Bool   // the plane may be behind a write
 
 	mu       *sync.Mutex
 	group    []*unit // itself, or both units of its pair
@@ -47,7 +50,7 @@ type boot struct {
 }
 
 func newUnit(ctx context.Context, lab string, router topology.Machine, mu *sync.Mutex) *unit {
-	u := &unit{lab: lab, name: router.Name, address: router.Address(), mu: mu}
+	u := &unit{lab: lab, name: router.Name, address: router.Address(), mu: mu, writers: make(chan struct{}, 2)}
 	u.ctx, u.cancel = context.WithCancel(ctx)
 	u.group = []*unit{u}
 	// Unverified: that a real device lets a Manager save and sync.
@@ -119,6 +122,13 @@ func (u *unit) watch() {
 // disabled member without connections gets no new one.
 func (u *unit) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet {
+		if u.byPath.Load() {
+			body, _ := io.ReadAll(r.Body) // the device refuses a part of one
+			r.Body = io.NopCloser(strings.NewReader(strings.ReplaceAll(string(body), `{"fullPath":`, `{"name":`)))
+		}
+		u.writers <- struct{}{}
+		time.Sleep(time.Duration(u.delay.Load()))
+		<-u.writers
 		defer u.written.Store(true)
 	} else if strings.HasSuffix(r.URL.Path, "/stats") {
 		u.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -42,6 +43,10 @@ https://PEER_ADDRESS, for the user of the inventory's services block and for
   api busy            it answers 503, as during a long save
   api loading         it answers that objects are not found, and is not ready
   api running         it works again
+  slow DURATION       each write takes that long, two at a time
+  by-path             it takes a profile without a name, as earlier drovers
+                      send it. A real one probably does not
+  by-name             it refuses that again
   expire-tokens       end the lifetime of all tokens
   reboot              switch it off and on: what was not saved is lost
   failover            make the other unit of its pair active
@@ -90,7 +95,7 @@ func parseAction(words []string) (c bigip.Command, ok bool) {
 	case c.Verb == bigip.API && len(words) == 2:
 		c.Phase = bigiptest.Phase(words[1])
 		return c, slices.Contains([]bigiptest.Phase{bigiptest.Away, bigiptest.Busy, bigiptest.Loading, bigiptest.Running}, c.Phase)
-	case c.Verb == bigip.Restart && len(words) == 2:
+	case (c.Verb == bigip.Restart || c.Verb == bigip.Slow) && len(words) == 2:
 		d, err := time.ParseDuration(words[1])
 		c.Duration = d
 		return c, err == nil && d >= 0
@@ -98,7 +103,7 @@ func parseAction(words []string) (c bigip.Command, ok bool) {
 		c.Duration = 10 * time.Second
 		return c, true
 	}
-	return c, len(words) == 1 && slices.Contains([]bigip.Verb{bigip.Show, bigip.Config, bigip.Writes, bigip.ExpireTokens, bigip.Failover, reboot}, c.Verb)
+	return c, len(words) == 1 && slices.Contains([]bigip.Verb{bigip.Show, bigip.Config, bigip.Writes, bigip.ByPath, bigip.ByName, bigip.ExpireTokens, bigip.Failover, reboot}, c.Verb)
 }
 
 func (a *app) reboot(ctx context.Context, name string) error {
@@ -146,6 +151,9 @@ func accounts(c *inventory.Cluster) []bigip.Account {
 	for _, f5 := range c.ServingBigIPs() {
 		s := f5.Services
 		a := bigip.Account{Units: []string{f5.Name}, Partition: s.Partition, User: s.User, Password: s.Password.Reveal()}
+		for _, r := range s.Addresses {
+			a.Networks = append(a.Networks, networksOf(r)...)
+		}
 		for _, peer := range c.BigIPs {
 			named := slices.ContainsFunc(s.URLs, func(text string) bool {
 				u, err := url.Parse(text)
@@ -156,6 +164,20 @@ func accounts(c *inventory.Cluster) []bigip.Account {
 			}
 		}
 		all = append(all, a)
+	}
+	return all
+}
+
+// networksOf returns the fewest networks that make up a range.
+func networksOf(r inventory.AddressRange) (all []netip.Prefix) {
+	for a := r.First; r.Contains(a); {
+		p := netip.PrefixFrom(a, a.BitLen())
+		for wider := netip.PrefixFrom(a, p.Bits()-1); wider.Masked().Addr() == a && !wider.Contains(r.Last.Next()); wider = netip.PrefixFrom(a, p.Bits()-1) {
+			p = wider
+		}
+		for all = append(all, p); p.Contains(a); {
+			a = a.Next()
+		}
 	}
 	return all
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/droverctl/drover/cmd/drover-lab/internal/bigip"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/machine"
+	"github.com/droverctl/drover/cmd/drover-lab/internal/network"
 	"github.com/droverctl/drover/cmd/drover-lab/internal/topology"
 )
 
@@ -21,6 +22,20 @@ func isRouter(m topology.Machine) bool { return m.Role == topology.Router }
 func startBigIPs(ctx context.Context, h handle, accounts []bigip.Account) error {
 	if !slices.ContainsFunc(h.lab.Machines, isRouter) {
 		return nil
+	}
+	var virtuals []topology.Route
+	for _, a := range accounts {
+		router, _ := h.lab.Machine(a.Units[0])
+		for _, n := range a.Networks {
+			if !n.Overlaps(h.lab.Fabric().Prefix) { // there the router answers ARP
+				virtuals = append(virtuals, topology.Route{Dest: n, Via: router.Address()})
+			}
+		}
+	}
+	if len(accounts) > 0 {
+		if err := network.EnsureCallers(ctx, h.lab, virtuals); err != nil {
+			return fmt.Errorf("their callers: %w", err)
+		}
 	}
 	prepare := bigip.Command{Verb: bigip.Prepare, Accounts: accounts}
 	if _, err := bigip.Send(ctx, h.dir, prepare); !errors.Is(err, bigip.ErrNotRunning) || ctx.Err() != nil {

@@ -204,7 +204,7 @@ func configure(ctx context.Context, lab topology.Lab, m topology.Machine) error 
 		lines = append(lines, fmt.Sprintf("route replace %s via %s", r.Dest, r.Via))
 	}
 	if len(m.Routes) == 0 { // a router or the mirror
-		lines = append(lines, subnetRoutes(lab)...)
+		lines = append(append(lines, subnetRoutes(lab)...), fmt.Sprintf("route replace %s via %s", topology.OfficeNetwork(), lab.Gateway))
 	}
 	if err := ip(ctx, Namespace(lab.Name, m.Name), lines...); err != nil {
 		return fmt.Errorf("%s: %w", m.Name, err)

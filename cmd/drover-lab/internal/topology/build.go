@@ -172,12 +172,24 @@ func (l Lab) ownerOf(a netip.Addr) string {
 	return ""
 }
 
+// OfficeNetwork is that of the party Office.
+func OfficeNetwork() netip.Prefix { return clientPrefix(511) }
+
+// LowestFree returns the lowest address of the fabric that no machine has.
+func (l Lab) LowestFree() netip.Addr {
+	a := l.Fabric().Prefix.Addr().Next()
+	for l.ownerOf(a) != "" {
+		a = a.Next()
+	}
+	return a
+}
+
 // clientOf is the name of a router's client, and of the segment between them.
 func clientOf(router string) string { return router + "-client" }
 
 // checkHosts rejects hosts whose name is too long, or whose name or address the lab reserves for itself.
 func checkHosts(hosts []Host) error {
-	own := []string{Admin, Mirror, Gateway, Fabric}
+	own := []string{Admin, Mirror, Gateway, Fabric, Office, ClassicVM}
 	for _, h := range hosts {
 		if h.Role == Router {
 			own = append(own, clientOf(h.Name))

@@ -27,6 +27,9 @@ const (
 	Mirror  = "mirror"  // the artifact mirror and image registry
 	Gateway = "gateway" // the fabric's default gateway
 	Fabric  = "fabric"  // the namespace that holds the bridges
+	// A lab with Services on BIG-IPs has two callers whose answers pass no BIG-IP.
+	Office    = "office"     // behind the gateway
+	ClassicVM = "classic-vm" // beside the hosts
 )
 
 // PuppetServer is the name of the machine with the role Puppet. It is the default server name of

@@ -37,8 +37,8 @@ func testPeering() Peering {
 	var known []netip.Addr // all neighbors on its network
 	var sessions []Session
 	for n := range 100 {
-		known = append(known, host(n))
-		sessions = append(sessions, Session{Peer: host(n), State: Established})
+		known = append(known, neighbor(n))
+		sessions = append(sessions, Session{Peer: neighbor(n), State: Established})
 	}
 	return Peering{
 		Known: known, live: liveState{sessions: sessions},

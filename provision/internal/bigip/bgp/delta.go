@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // Render returns the complete configuration for a BIG-IP without BGP, to paste into imish, its routing shell.
@@ -57,7 +60,11 @@ func Delta(text string, want Peering) ([]string, error) {
 
 	var out []string
 	if max(want.LocalAS, want.ClusterAS) > 65535 && !have.extended { // four-byte AS numbers must be enabled
-		out = append(out, "bgp extended-asn-cap")
+		if others := have.othersNeighbors(want.Group()); len(others) > 0 {
+			return nil, diag.FixInline.Wrap(fmt.Errorf("BIG-IP %s needs `%s` for an AS above 65535. That resets all its BGP sessions, also those with %s",
+				want.BigIP, extendedASN, listing.Short(others, 3)), "have its administrators enter that line when it suits them, or use AS numbers up to 65535")
+		}
+		out = append(out, extendedASN)
 	}
 	out = append(out, filter.list...)
 	if len(inside) > 0 {
@@ -67,6 +74,16 @@ func Delta(text string, want Peering) ([]string, error) {
 		}
 	}
 	return out, nil
+}
+
+const extendedASN = "bgp extended-asn-cap"
+
+// othersNeighbors returns the addresses of the neighbors that are not in a peer-group, in order.
+func (r running) othersNeighbors(group string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.known)), func(name string) bool {
+		_, err := netip.ParseAddr(name)
+		return err != nil || r.groupOf[name] == group
+	})
 }
 
 // conflicts returns an error if the BIG-IP has a different AS number, or has one of the hosts as a neighbor
@@ -141,11 +158,15 @@ func groupSettings(have running, want Peering) []string {
 func password(have running, want Peering) []string {
 	key := []string{"neighbor", want.Group(), "password"}
 	rest, ok := have.values(key...)
+	var first []string
+	if ok { // ZebOS gives a group's new password only to the members that have none
+		first = []string{"no " + strings.Join(key, " ")}
+	}
 	switch {
 	case want.OnlyNew && have.known[want.Group()]:
 		return nil
 	case ok && want.NoPassword:
-		return []string{"no " + strings.Join(key, " ")}
+		return first
 	case !want.Password.IsSet():
 		return nil
 	case ok && (have.encrypted || len(rest) != 1): // the existing password cannot be compared
@@ -155,9 +176,9 @@ func password(have running, want Peering) []string {
 	case ok && rest[0] == want.Password.Reveal():
 		return nil
 	case !want.Reveal:
-		return []string{"! " + strings.Join(key, " ") + " (not shown: enter the BGP password of the inventory here)"}
+		return append(first, "! "+strings.Join(key, " ")+" (not shown: enter the BGP password of the inventory here)")
 	}
-	return []string{strings.Join(append(key, want.Password.Reveal()), " ")}
+	return append(first, strings.Join(append(key, want.Password.Reveal()), " "))
 }
 
 // members returns the lines that add and remove neighbors. Removing a neighbor from the group deletes it, because

@@ -67,13 +67,13 @@ func TestDeltaPassword(t *testing.T) {
 		lines   []string
 	}{
 		"same":            {running(" neighbor prod1 password a"), with("a", true), nil},
-		"other":           {running(" neighbor prod1 password b"), with("a", true), []string{"router bgp 64512", " neighbor prod1 password a"}},
-		"other, hidden":   {running(" neighbor prod1 password b"), with("a", false), []string{"router bgp 64512", " ! neighbor prod1 password (not shown: enter the BGP password of the inventory here)"}},
+		"other":           {running(" neighbor prod1 password b"), with("a", true), []string{"router bgp 64512", " no neighbor prod1 password", " neighbor prod1 password a"}},
+		"other, hidden":   {running(" neighbor prod1 password b"), with("a", false), []string{"router bgp 64512", " no neighbor prod1 password", " ! neighbor prod1 password (not shown: enter the BGP password of the inventory here)"}},
 		"not given":       {running(" neighbor prod1 password b"), with("", true), nil},
 		"to be taken off": {running(" neighbor prod1 password b"), without, []string{"router bgp 64512", " no neighbor prod1 password"}},
 		"encrypted":       {running(" neighbor prod1 password 7 00112233"), with("a", true), nil},
 		"encryption on":   {"service password-encryption\n!\n" + running(" neighbor prod1 password 00112233"), with("a", true), nil},
-		"encryption off":  {"no service password-encryption\n!\n" + running(" neighbor prod1 password b"), with("a", true), []string{"router bgp 64512", " neighbor prod1 password a"}},
+		"encryption off":  {"no service password-encryption\n!\n" + running(" neighbor prod1 password b"), with("a", true), []string{"router bgp 64512", " no neighbor prod1 password", " neighbor prod1 password a"}},
 		"none wanted":     {base, with("", true), nil},
 	} {
 		got, err := Delta(c.running, c.want)
@@ -281,7 +281,7 @@ func anyPeering(t *rapid.T) Peering {
 	p.LocalAS = rapid.SampledFrom([]uint32{64512, 65001}).Draw(t, "as")
 	p.Neighbors = nil
 	for _, i := range rapid.SliceOfDistinct(rapid.IntRange(1, 9), rapid.ID).Draw(t, "hosts") {
-		p.Neighbors = append(p.Neighbors, Neighbor{Name: fmt.Sprint("host-", i), Address: host(i), Services: i > 3})
+		p.Neighbors = append(p.Neighbors, Neighbor{Name: fmt.Sprint("host-", i), Address: neighbor(i), Services: i > 3})
 	}
 	if rapid.Bool().Draw(t, "secret") {
 		p.Password, p.Reveal = inventory.NewSecret(rapid.StringMatching(`[!-~]{1,20}`).Draw(t, "password")), true
@@ -289,7 +289,7 @@ func anyPeering(t *rapid.T) Peering {
 	return p
 }
 
-func host(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 90, 0, byte(i)}) }
+func neighbor(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 90, 0, byte(i)}) }
 
 // anyRunning returns a BIG-IP with neighbors of others and with a complete or partial group of the
 // cluster.
@@ -331,8 +331,8 @@ func anyRunning(t *rapid.T, p Peering) device {
 	}
 	for i := 1; i <= 12; i++ {
 		if rapid.Bool().Draw(t, "member") {
-			d.block = append(d.block, fmt.Sprintf("neighbor %s peer-group %s", host(i), p.Group()))
-			maybe(fmt.Sprintf("neighbor %s description host %d", host(i), i))
+			d.block = append(d.block, fmt.Sprintf("neighbor %s peer-group %s", neighbor(i), p.Group()))
+			maybe(fmt.Sprintf("neighbor %s description host %d", neighbor(i), i))
 		}
 	}
 	return d
@@ -411,5 +411,17 @@ func TestMembersAreKept(t *testing.T) {
 	}
 	if got := Verify(before, sessions, routes); len(got) == 0 {
 		t.Error("nothing is waited for")
+	}
+}
+
+func TestFourByteASNumbersEndNoSessionOfOthers(t *testing.T) {
+	p := testPeering()
+	p.ClusterAS = 4200000000
+	const running = "router bgp 64512\n neighbor 192.0.2.1 remote-as 65000\n!\nend\n"
+	if lines, err := Delta(running, p); err == nil || !strings.Contains(err.Error(), "also those with 192.0.2.1") {
+		t.Errorf("got %q, %v", lines, err)
+	}
+	if _, err := Delta("bgp extended-asn-cap\n"+running, p); err != nil {
+		t.Error(err)
 	}
 }

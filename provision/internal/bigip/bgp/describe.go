@@ -42,5 +42,5 @@ func EndedSessions(description string) (all bool, neighbors []string) {
 			neighbors = append(neighbors, m[1])
 		}
 	}
-	return resetsGroup.MatchString(description) && !createsGroup.MatchString(description), neighbors
+	return (resetsGroup.MatchString(description) || strings.Contains(description, extendedASN)) && !createsGroup.MatchString(description), neighbors
 }

@@ -127,11 +127,11 @@ func TestFewPathsEndsAtWhatABigIPHas(t *testing.T) {
 	var routes []Route
 	for i := 1; i <= 20; i++ {
 		b := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 100, byte(i), 0}), 26)
-		p.Neighbors = append(p.Neighbors, Neighbor{Name: "n", Address: host(i), Services: true, Blocks: []netip.Prefix{b}})
-		sessions = append(sessions, Session{Peer: host(i), State: Established})
-		routes = append(routes, Route{Prefix: b, NextHops: []netip.Addr{host(i)}})
+		p.Neighbors = append(p.Neighbors, Neighbor{Name: "n", Address: neighbor(i), Services: true, Blocks: []netip.Prefix{b}})
+		sessions = append(sessions, Session{Peer: neighbor(i), State: Established})
+		routes = append(routes, Route{Prefix: b, NextHops: []netip.Addr{neighbor(i)}})
 		if i <= maxPaths {
-			r.NextHops = append(r.NextHops, host(i))
+			r.NextHops = append(r.NextHops, neighbor(i))
 		}
 	}
 	if got := Verify(p, sessions, append(routes, r)); len(got) > 0 {

@@ -22,7 +22,7 @@ const (
 	connections    = 4                // the device's web server takes ten, from all its clients
 	connectTimeout = 3 * time.Second  // short, so that the other unit of a pair is soon tried
 	requestTimeout = 65 * time.Second // the device gives up after 60 s
-	maxAnswer      = 256 << 20        // bytes
+	maxAnswer      = 32 << 20         // bytes; lists are read in pages
 	readAttempts   = 3
 )
 
@@ -39,8 +39,20 @@ type Config struct {
 	RetryPause time.Duration
 	// Factor stretches the time limits.
 	Factor wait.Factor
+	// Trace, if not nil, gets each request that was answered, except those for tokens.
+	Trace func(Exchange)
+	// Warn, if not nil, gets each error of what fails without failing a request.
+	Warn func(error)
 	// Now is the clock by which tokens age. Nil: time.Now.
 	Now func() time.Time
+}
+
+// Exchange is a request and its answer.
+type Exchange struct {
+	Method, Path string
+	Sent         []byte
+	Status       int
+	Answer       []byte
 }
 
 // Client talks to one unit, and is safe for concurrent use. Paths are relative to /mgmt/, as in
@@ -132,13 +144,15 @@ func (c *Client) send(ctx context.Context, method, path, token string, body, int
 		}
 		return &Error{Kind: kind, Host: c.host, Request: request, Status: status, Message: message}
 	}
-	var encoded []byte
+	var sent bytes.Buffer
 	if body != nil {
-		var err error
-		if encoded, err = json.Marshal(body); err != nil {
+		encoder := json.NewEncoder(&sent)
+		encoder.SetEscapeHTML(false) // a device does not decode \u0026
+		if err := encoder.Encode(body); err != nil {
 			return fail(ErrRefused, 0, err.Error())
 		}
 	}
+	encoded := bytes.TrimSpace(sent.Bytes())
 	request, err := http.NewRequestWithContext(ctx, method, "https://"+c.host+"/mgmt/"+path, bytes.NewReader(encoded))
 	if err != nil {
 		return fail(ErrRefused, 0, err.Error())
@@ -162,6 +176,9 @@ func (c *Client) send(ctx context.Context, method, path, token string, body, int
 	if err != nil {
 		return fail(ErrUnavailable, response.StatusCode, err.Error())
 	}
+	if c.config.Trace != nil && !strings.HasPrefix(path, "shared/auth") {
+		c.config.Trace(Exchange{method, path, encoded, response.StatusCode, answer})
+	}
 	if response.StatusCode/100 != 2 {
 		kind, message := classify(response.StatusCode, answer)
 		return fail(kind, response.StatusCode, message)
@@ -174,22 +191,52 @@ func (c *Client) send(ctx context.Context, method, path, token string, body, int
 	return nil
 }
 
-// List returns the items of a collection, from all its pages.
+// List returns the items of a collection. It reads it in pages, as a device gives up on a long answer: that was reported
+// for 250 virtual servers with their profiles.
 func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
+	size, separator := 2000, "?"
+	if strings.Contains(path, "expandSubcollections") {
+		size = 100
+	}
+	if strings.Contains(path, "?") {
+		separator = "&"
+	}
 	var all []T
-	for {
+	seen := map[string]bool{}
+	for skip := 0; ; {
 		var page struct {
-			Items    []T
+			Items    []named[T]
 			NextLink string
 		}
-		if err := c.Get(ctx, path, &page); err != nil {
+		if err := c.Get(ctx, fmt.Sprintf("%s%s$top=%d&$skip=%d", path, separator, size, skip), &page); err != nil {
 			return nil, err
 		}
-		all = append(all, page.Items...)
-		_, next, more := strings.Cut(page.NextLink, "/mgmt/") // links name localhost
-		if !more || len(page.Items) == 0 {
+		before := len(all)
+		for _, it := range page.Items {
+			if !seen[it.name] {
+				seen[it.name], all = true, append(all, it.item)
+			}
+		}
+		if len(all) == before || page.NextLink == "" && len(page.Items) != size {
 			return all, nil
 		}
-		path = next
+		skip += len(page.Items) - len(page.Items)/10 // pages overlap, so that a deletion meanwhile hides no other item
 	}
+}
+
+// named is an item of a list with its full path or, if it has none, its text.
+type named[T any] struct {
+	name string
+	item T
+}
+
+func (n *named[T]) UnmarshalJSON(text []byte) error {
+	var id struct{ FullPath string }
+	if err := json.Unmarshal(text, &id); err != nil {
+		return err
+	}
+	if n.name = id.FullPath; n.name == "" {
+		n.name = string(text)
+	}
+	return json.Unmarshal(text, &n.item)
 }

@@ -15,7 +15,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -242,7 +241,7 @@ func answers(t *testing.T, bodies map[string]string) *Client {
 	bodies["login"] = `{"token":{"token":"T"}}`
 	return connect(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for end, body := range bodies {
-			if strings.HasSuffix(r.URL.String(), end) {
+			if strings.HasSuffix(r.URL.Path, end) || strings.HasSuffix(r.URL.RawQuery, end) {
 				fmt.Fprint(w, body)
 			}
 		}
@@ -250,11 +249,11 @@ func answers(t *testing.T, bodies map[string]string) *Client {
 }
 
 func TestListFollowsPages(t *testing.T) {
-	got, err := List[int](t.Context(), answers(t, map[string]string{
-		"pool":   `{"items":[1,2],"nextLink":"https://localhost/mgmt/tm/ltm/pool?%24skip=2"}`,
-		"skip=2": `{"items":[3]}`,
+	got, err := List[struct{ N int }](t.Context(), answers(t, map[string]string{
+		"skip=0": `{"items":[{"n":1},{"n":2}],"nextLink":"https://localhost/mgmt/tm/ltm/pool?%24skip=2"}`,
+		"skip=2": `{"items":[{"n":3}]}`,
 	}), "tm/ltm/pool")
-	if err != nil || !slices.Equal(got, []int{1, 2, 3}) {
+	if err != nil || fmt.Sprint(got) != "[{1} {2} {3}]" {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
@@ -272,6 +271,7 @@ func TestAheadOnlyWhenNoPeerHasChanges(t *testing.T) {
 		status, err := answers(t, map[string]string{
 			"sync-status":  fmt.Sprintf(`{"entries":{"0":{"nestedStats":{"entries":{"status":{"description":"Changes Pending"},"details":{"description":%q}}}}}}`, details),
 			"device":       `{"items":[{"name":"a","selfDevice":"true"},{"name":"ab","selfDevice":"false"}]}`,
+			"stats":        "{}",
 			"device-group": `{"items":[{"name":"ha","type":"sync-failover"},{"name":"asm","type":"sync-only"}]}`,
 		}).SyncStatus(t.Context())
 		if err != nil || status.Ahead != want || status.Group != "ha" {

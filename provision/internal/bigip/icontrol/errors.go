@@ -52,7 +52,18 @@ func (e *Error) Unwrap() error { return e.Kind }
 // written, and other requests may well succeed.
 func Refusal(err error) bool {
 	var kind Kind
-	return errors.As(err, &kind) && kind != ErrUnavailable && kind != ErrUntrusted && kind != ErrLogin
+	return errors.As(err, &kind) && !Unusable(kind)
+}
+
+// Unusable reports whether an error concerns the whole device, so that other requests will fare no better.
+func Unusable(err error) bool {
+	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUntrusted) || errors.Is(err, ErrLogin)
+}
+
+// Says reports whether err is an answer of a device that has these words, such as the number of an error.
+func Says(err error, words string) bool {
+	failure, ok := errors.AsType[*Error](err)
+	return ok && strings.Contains(failure.Message, words)
 }
 
 // classify returns the meaning and the message of an answer other than 2xx.

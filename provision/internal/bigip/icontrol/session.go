@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/droverctl/drover/provision/internal/wait"
@@ -85,17 +87,31 @@ func (c *Client) token(ctx context.Context, rejected string) (string, error) {
 	case answer.Token.Token == "":
 		return "", &Error{Kind: ErrUnavailable, Host: c.host, Request: "POST " + path, Message: "the answer has no token"}
 	}
-	if s.token != "" {
-		// The device may still count it. If it is gone, or cannot be deleted, it expires.
-		_ = c.send(ctx, http.MethodDelete, "shared/authz/tokens/"+s.token, answer.Token.Token, nil, nil)
+	if s.token != "" && c.deleteToken(ctx, s.token, answer.Token.Token) != nil {
+		// TMOS 17.1.2 also counts expired tokens. With the longest lifetime, 100 of them last six weeks instead of 30 hours.
+		_ = c.send(ctx, http.MethodPatch, "shared/authz/tokens/"+answer.Token.Token, answer.Token.Token, map[string]int{"timeout": 36000}, &answer.Token)
 	}
 	lifetime := time.Duration(cmp.Or(answer.Token.Timeout, 1200)) * time.Second
 	s.token, s.refusal, s.pause, s.until = answer.Token.Token, nil, 0, now.Add(lifetime*9/10)
 	return s.token, nil
 }
 
+// deleteToken deletes a token with another, or with itself. It returns an error only if the device has refused that.
+func (c *Client) deleteToken(ctx context.Context, token, with string) error {
+	err := c.send(ctx, http.MethodDelete, "shared/authz/tokens/"+token, with, nil, nil)
+	failure, failed := errors.AsType[*Error](err)
+	if !failed || !Refusal(err) || failure.Kind == ErrAbsent {
+		return nil
+	}
+	failure.Request, failure.Message = "DELETE shared/authz/tokens", strings.ReplaceAll(failure.Message, token, "***")
+	if c.config.Warn != nil {
+		c.config.Warn(fmt.Errorf("a token cannot be deleted, and a user has 100 at most: %w", err))
+	}
+	return err
+}
+
 // Close gives the token back and closes idle connections. A token that cannot be given back
-// expires within 20 minutes. The client logs in anew if it is used again.
+// expires. The client logs in anew if it is used again.
 func (c *Client) Close(ctx context.Context) {
 	defer c.http.CloseIdleConnections()
 	s := &c.session
@@ -106,7 +122,7 @@ func (c *Client) Close(ctx context.Context) {
 	if s.token != "" {
 		ctx, cancel := wait.WithTimeout(ctx, connectTimeout)
 		defer cancel()
-		_ = c.send(ctx, http.MethodDelete, "shared/authz/tokens/"+s.token, s.token, nil, nil)
+		_ = c.deleteToken(ctx, s.token, s.token) // it has warned
 		s.token, s.until = "", time.Time{}
 	}
 }

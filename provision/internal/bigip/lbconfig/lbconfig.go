@@ -44,6 +44,24 @@ const (
 	AnnotationGraceful = "drover.io/bigip-serves-after-sigterm"
 )
 
+// AddressAnnotations returns the annotations by which Services ask MetalLB and F5's controller for addresses.
+func AddressAnnotations() []string {
+	return []string{"metallb.io/loadBalancerIPs", "metallb.universe.tf/loadBalancerIPs", "cis.f5.com/ip"}
+}
+
+// RestsName is the ConfigMap in kube-system that says, by address, which Service has freed it and when.
+const RestsName = manifests.LoadBalancerRests
+
+// The conditions of a Service. Each is true or absent.
+const (
+	// ConditionTrouble says why clients do not get through. The reason ReasonRefused means that the Service asks for
+	// what it cannot have.
+	ConditionTrouble = "drover.io/bigip-trouble"
+	ReasonRefused    = "Refused"
+	// ConditionKept says what the Service has from earlier times, and which line of the inventory would allow it.
+	ConditionKept = "drover.io/bigip-kept"
+)
+
 // Members says what the members of pools are.
 type Members string
 
@@ -53,12 +71,47 @@ const (
 	Nodes Members = "nodes" // the addresses of nodes, with the Service's node ports
 )
 
-// Config is the settings of the loop. It has passwords: never print it.
+// Config is the settings of the loop. With logins it has passwords: never print it.
 type Config struct {
 	ClusterID string   `json:"clusterID"` // marks the objects on the BIG-IPs as this cluster's
 	Default   bool     `json:"default"`   // whether Services without a loadBalancerClass are served too
 	Members   Members  `json:"members"`
 	Devices   []Device `json:"devices"`
+	// PodCIDR is the network of pods. Without it, as in the settings of an earlier drover, any address can be a member.
+	PodCIDR netip.Prefix `json:"podCIDR,omitzero"`
+	// Near has the networks of hosts and pods. Answers to those never pass a BIG-IP.
+	Near []netip.Prefix `json:"near,omitempty"`
+	// Namespaces has those that the inventory names, and Usual is for all others.
+	Namespaces map[string]Namespace `json:"namespaces,omitempty"`
+	Usual      Namespace            `json:"usual,omitzero"`
+}
+
+// Namespace is what a namespace may have on each Device. A limit of 0 is none.
+type Namespace struct {
+	Ranges         []Range        `json:"ranges,omitempty"`         // its own addresses, among those of the Devices
+	MemberNetworks []netip.Prefix `json:"memberNetworks,omitempty"` // where members may be that are not its pods
+	// MaxAddresses limits the addresses outside of Ranges. If it is nil, that of the Device applies.
+	MaxAddresses   *int `json:"maxAddresses,omitempty"`
+	MaxVirtuals    int  `json:"maxVirtuals,omitempty"`
+	MaxEachService int  `json:"maxEachService,omitempty"` // virtual servers
+}
+
+// Namespace returns what a namespace may have.
+func (c Config) Namespace(name string) Namespace {
+	if n, named := c.Namespaces[name]; named {
+		return n
+	}
+	return c.Usual
+}
+
+// OwnerOf returns the namespace that has an address in its ranges, or "".
+func (c Config) OwnerOf(a netip.Addr) string {
+	for name, n := range c.Namespaces {
+		if slices.ContainsFunc(n.Ranges, func(r Range) bool { return r.Contains(a) }) {
+			return name
+		}
+	}
+	return ""
 }
 
 // Device is an independent BIG-IP, or the units of one sync group. Each Service gets one address of each Device.
@@ -67,6 +120,11 @@ type Device struct {
 	Units     []Unit  `json:"units"` // one, or those of the sync group
 	Partition string  `json:"partition"`
 	Ranges    []Range `json:"ranges"` // no address is in the ranges of two Devices
+	// MaxVirtuals limits the cluster's virtual servers, and MaxAddresses the addresses of one namespace. 0 is no limit.
+	MaxVirtuals  int `json:"maxVirtuals,omitempty"`
+	MaxAddresses int `json:"maxAddresses,omitempty"`
+	// KeepSource has the clients whose answers pass the device. With nil each Service keeps what it has there.
+	KeepSource []netip.Prefix `json:"keepSource,omitzero"`
 }
 
 // Unit is the management API of one BIG-IP.
@@ -75,7 +133,7 @@ type Unit struct {
 	URL      string `json:"url"`          // https://HOST[:PORT]
 	CA       string `json:"ca,omitempty"` // PEM: the CA of its certificate, or that itself; empty: the system's CAs
 	User     string `json:"user"`
-	Password string `json:"password"`
+	Password string `json:"password,omitempty"` // not in the Secret, unless an earlier drover has written it: see Login
 }
 
 // Range is the addresses from First to Last, both included.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -30,6 +31,7 @@ type Balancer struct {
 	unit     *icontrol.Client // the active one, which all below was read from; nil before the first Load
 	services map[Key]*entry
 	others   others
+	unshared bool         // the partition is in no device group, so a sync leaves it out
 	leftover []netip.Addr // the cluster's nodes that no pool uses
 	clock    uint64       // counts what Sync has found out, so that Load does not replace it with something older
 	backlog  backlog
@@ -37,22 +39,22 @@ type Balancer struct {
 
 // entry is what is known of one Service. The balancer's mutex guards it.
 type entry struct {
-	turn    wait.Mutex
-	users   int // calls that hold the turn or wait for it
-	have    objects
-	doubted map[ref]bool // to be read before anything is decided: a write has failed
-	loaded  bool         // have comes from Load, and no Sync has used it yet
-	updated uint64       // the balancer's clock when Sync last set have
-	timers  timers
-	meter   meter
-	inStep  [32]byte // digest of the Service that the last Sync has left nothing to write for
+	turn       wait.Mutex
+	users      int // calls that hold the turn or wait for it
+	have       objects
+	doubted    map[ref]bool // to be read before anything is decided: a write has failed
+	loaded     bool         // have comes from Load, and no Sync has used it yet
+	updated    uint64       // the balancer's clock when Sync last set have
+	timers     timers
+	meter      meter
+	unfinished *run     // the last run, if its turn was over. The next for the same Service does not try again what has failed.
+	inStep     [32]byte // digest of the Service that the last Sync has left nothing to write for
 }
 
 // New returns a balancer without contacting a device. units is one BIG-IP, or all of one sync group.
 // The partition must exist and have the default route domain 0. clusterID must never change.
 func New(units []*icontrol.Client, partition, clusterID string, options Options) *Balancer {
 	options.DrainTimeout = cmp.Or(options.DrainTimeout, 30*time.Second)
-	options.Floor = cmp.Or(options.Floor, 0.5)
 	options.Hold = cmp.Or(options.Hold, 20*time.Second)
 	if options.Now == nil {
 		options.Now = time.Now
@@ -103,7 +105,7 @@ func (b *Balancer) active(ctx context.Context) (*icontrol.Client, error) {
 	first := max(slices.Index(b.units, b.current()), 0)
 	var failures []error
 	for _, unit := range slices.Concat(b.units[first:], b.units[:first]) {
-		err := requireActive(ctx, unit)
+		err := b.requireActive(ctx, unit)
 		if err == nil {
 			return unit, nil
 		}
@@ -112,8 +114,11 @@ func (b *Balancer) active(ctx context.Context) (*icontrol.Client, error) {
 	return nil, errors.Join(failures...)
 }
 
-func requireActive(ctx context.Context, unit *icontrol.Client) error {
+func (b *Balancer) requireActive(ctx context.Context, unit *icontrol.Client) error {
 	active, err := unit.Active(ctx)
+	if len(b.units) == 1 && errors.Is(err, icontrol.ErrDenied) { // there is no other to write to
+		return nil
+	}
 	if err == nil && !active {
 		return fmt.Errorf("%s: %w: it is not the active unit; name all units of its sync group", unit.Host(), icontrol.ErrUnavailable)
 	}
@@ -143,15 +148,21 @@ func (o owner) state(key Key, have objects) State {
 		_, protocol, number, _ := o.parse(r.name)
 		i := slices.IndexFunc(state.Ports, func(p PortState) bool { return p.Protocol == protocol && p.Port == number })
 		if i < 0 {
-			i, state.Ports = len(state.Ports), append(state.Ports, PortState{Protocol: protocol, Port: number})
+			i, state.Ports = len(state.Ports), append(state.Ports, PortState{Protocol: protocol, Port: number, Monitor: Monitor{Kind: MonitorNone}})
 		}
 		port, found := &state.Ports[i], have[r]
 		if r.kind == kindVirtual {
 			port.Virtuals = append(port.Virtuals, o.fullPath(r.name))
 			state.Address = cmp.Or(state.Address, destinationAddress(found.settings["destination"]))
+			if source := found.source(); source.IsValid() {
+				if state.Sources = append(state.Sources, source); found.settings["sourceAddressTranslation"] == "none" {
+					state.KeepSource = append(state.KeepSource, source)
+				}
+			}
 			continue
 		}
 		port.Pool = o.fullPath(r.name)
+		port.Monitor = monitorNamed(strings.TrimPrefix(found.settings["monitor"], port.Pool+"_"))
 		for _, m := range found.members {
 			port.Members = append(port.Members, MemberState{
 				Addr: m.addr, Up: found.up(m), Down: m.state == "down", Draining: m.closed(), Foreign: m.foreign, Connections: m.connections,
@@ -162,5 +173,6 @@ func (o owner) state(key Key, have objects) State {
 	slices.SortFunc(state.Ports, func(a, b PortState) int {
 		return cmp.Or(cmp.Compare(a.Protocol, b.Protocol), cmp.Compare(a.Port, b.Port))
 	})
+	state.Sources, state.KeepSource = distinct(state.Sources), distinct(state.KeepSource)
 	return state
 }

@@ -68,11 +68,15 @@ func (b *bench) addDevice(options bigiptest.Options) *bigiptest.Device {
 	b.Cleanup(server.Close)
 	client, err := icontrol.New(icontrol.Config{
 		URL: server.URL, User: "drover", Password: "password", RetryPause: time.Microsecond, Now: b.now,
-		CA: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
+		CA: pemOf(server),
 	})
 	b.must(err)
 	b.clients = append(b.clients, client)
 	return device
+}
+
+func pemOf(server *httptest.Server) string {
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 }
 
 // cheapTLS avoids the RSA key of httptest and ML-KEM, which take longer than most of these tests.
@@ -215,7 +219,7 @@ func from(s Service, ranges ...string) Service {
 // elaborate is web with all that a Service can have.
 func elaborate(members ...int) Service {
 	s := from(web(members...), "10.8.0.0/16", "10.9.0.0/16")
-	s.Affinity, s.IdleTimeout, s.KeepSource = 3*time.Hour, time.Hour, true
+	s.Affinity, s.IdleTimeout, s.KeepSource = 3*time.Hour, time.Hour, []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}
 	s.Ports[0].Monitor = Monitor{Kind: MonitorHTTP, Port: 31000, Path: "/healthz?full", Interval: 2 * time.Second}
 	s.Ports = append(s.Ports, Port{Protocol: UDP, Port: 80, Members: s.Ports[0].Members})
 	return s

@@ -22,9 +22,10 @@ type reading struct {
 	services map[Key]objects
 	others   others
 	leftover []netip.Addr
+	unshared bool
 }
 
-// Load reads all that the cluster has on the active unit, in 16 requests however much that is. It
+// Load reads all that the cluster has on the active unit, in 16 requests and one for each further page. It
 // fails, and keeps what was known, if the login or the partition is wrong, or if the device is not
 // ready before and after. Calls of Sync go on meanwhile.
 //
@@ -66,6 +67,11 @@ func (b *Balancer) load(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if len(b.units) > 1 {
+			if found.unshared, err = Unshared(ctx, unit, b.owner.partition); err != nil && !icontrol.Refusal(err) {
+				return err
+			}
+		}
 		if b.adopt(unit, found, began, attempt > 1) {
 			return nil
 		}
@@ -96,7 +102,7 @@ func (b *Balancer) adopt(unit *icontrol.Client, found reading, began uint64, con
 			}
 		}
 	}
-	b.unit, b.others, b.leftover = unit, found.others, found.leftover
+	b.unit, b.others, b.leftover, b.unshared = unit, found.others, found.leftover, found.unshared
 	return true
 }
 
@@ -158,12 +164,21 @@ func (o owner) checkPartition(ctx context.Context, unit *icontrol.Client) error 
 	var partition struct{ DefaultRouteDomain int }
 	err := unit.Get(ctx, "tm/auth/partition/"+url.PathEscape(o.partition), &partition)
 	switch {
+	case errors.Is(err, icontrol.ErrDenied): // the lists show whether it can be read
+		return nil
 	case errors.Is(err, icontrol.ErrAbsent):
 		return fmt.Errorf("the partition %s does not exist; an administrator of the BIG-IP must create it: %w", o.partition, err)
 	case err == nil && partition.DefaultRouteDomain != 0:
 		return fmt.Errorf("%s: the partition %s has the default route domain %d; use one with route domain 0", unit.Host(), o.partition, partition.DefaultRouteDomain)
 	}
 	return err
+}
+
+// Unshared reports whether a partition's folder has no device group. It is then never synced, while the pair says "In Sync".
+func Unshared(ctx context.Context, unit *icontrol.Client, partition string) (bool, error) {
+	var folder struct{ DeviceGroup string }
+	err := unit.Get(ctx, "tm/sys/folder/"+escape("/"+partition), &folder)
+	return err == nil && (folder.DeviceGroup == "" || folder.DeviceGroup == "none"), err
 }
 
 // readAddresses adds the virtual addresses of other partitions and the self IPs, as far as the user may see them.

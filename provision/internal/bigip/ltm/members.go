@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/droverctl/drover/provision/listing"
@@ -15,7 +16,7 @@ type phase int
 const (
 	settled  phase = iota
 	starting       // to be found up
-	serving        // to be disabled, which the floor may put off
+	serving        // to be disabled, which Options.Hold may put off
 	leaving        // to be no longer listed
 	draining       // for its last connection to end
 )
@@ -89,21 +90,20 @@ func (t timers) again(now time.Time) time.Duration {
 func (p *steps) members(s situation, port wantedPort) {
 	pool, name := s.have[port.pool.ref], s.describe(port.pool.ref)
 	present := map[netip.AddrPort]bool{}
-	var left, vanished int // members that are up and stay; members that serve and are not listed
+	up, down := 0, 0 // of the members that stay
 	for _, m := range pool.members {
 		present[m.addr] = true
-		want, listed := port.listed[m.addr]
-		switch {
-		case m.closed():
-		case listed && !want.Draining && pool.up(m):
-			left++
-		case !listed && !m.foreign && m.state != "down":
-			vanished++
+		switch want, listed := port.listed[m.addr]; {
+		case !listed || want.Draining || m.closed():
+		case pool.up(m):
+			up++
+		case m.state == "down":
+			down++
 		}
 	}
 	for _, addr := range port.staying {
 		if !present[addr] {
-			p.build = append(p.build, write{text: fmt.Sprintf("add member %s to %s", addr, name), method: http.MethodPost, ref: port.pool.ref, member: addr})
+			p.join = append(p.join, write{text: fmt.Sprintf("add member %s to %s", addr, name), method: http.MethodPost, ref: port.pool.ref, member: addr})
 		}
 	}
 	var held, foreign []string
@@ -115,24 +115,27 @@ func (p *steps) members(s situation, port wantedPort) {
 		want, listed := port.listed[m.addr]
 		timer := s.timers[timerKey{port.pool.ref.name, m.addr}]
 		waited := s.now.Sub(timer.since)
-		belowFloor := left == 0 || !listed && float64(left) < s.options.Floor*float64(left+vanished)
+		awaited := listed && len(port.staying) > 0 && waited < s.options.Hold || len(port.staying) > down && waited < s.options.Hold/10
 		switch {
 		case m.foreign:
 			foreign = append(foreign, m.fullPath)
 		case listed && !want.Draining:
 			if m.offline() {
-				p.build = append(p.build, step("enable", http.MethodPatch, map[string]any{"session": "user-enabled", "state": "user-up"}))
+				p.join = append(p.join, step("enable", http.MethodPatch, map[string]any{"session": "user-enabled", "state": "user-up"}))
 			} else if m.disabled {
-				p.build = append(p.build, step("enable", http.MethodPatch, map[string]any{"session": "user-enabled"}))
+				p.join = append(p.join, step("enable", http.MethodPatch, map[string]any{"session": "user-enabled"}))
 			}
-		case timer.phase == serving && belowFloor && m.state != "down" && waited < s.options.Hold:
-			held = append(held, m.addr.String())
+		case timer.phase == serving && up == 0 && awaited && m.state != "down" && !slices.Contains(port.unfit, m.addr):
+			if listed {
+				held = append(held, m.addr.String())
+			}
 		case port.sticky && !m.offline():
 			// A member that is only disabled still gets new connections from the clients that persist to it.
 			p.disable = append(p.disable, step("force offline", http.MethodPatch, map[string]any{"session": "user-disabled", "state": "user-down"}))
 		case timer.phase == serving:
 			p.disable = append(p.disable, step("disable", http.MethodPatch, map[string]any{"session": "user-disabled"}))
-		case listed || m.connections != 0 && waited < s.options.DrainTimeout:
+		case listed:
+		case m.connections != 0 && waited < s.options.DrainTimeout && port.virtual["ipProtocol"] == "tcp": // a flow of UDP never ends by itself
 		case !m.offline():
 			p.remove = append(p.remove, step("force offline", http.MethodPatch, map[string]any{"session": "user-disabled", "state": "user-down"}))
 		default:
@@ -140,7 +143,7 @@ func (p *steps) members(s situation, port wantedPort) {
 		}
 	}
 	if len(held) > 0 {
-		p.warnings = append(p.warnings, fmt.Sprintf("%s keeps %s for up to %s, because too few other members are up", name, listing.Short(held, 3), s.options.Hold))
+		p.warnings = append(p.warnings, fmt.Sprintf("%s keeps %s for up to %s, because no other member is up", name, listing.Short(held, 3), s.options.Hold))
 	}
 	if len(foreign) > 0 {
 		p.warnings = append(p.warnings, fmt.Sprintf("%s has members that others have added, which drover neither drains nor deletes: %s", name, listing.Short(foreign, 3)))

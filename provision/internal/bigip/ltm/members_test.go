@@ -83,21 +83,24 @@ func TestTheLastMemberServesUntilANewOneIsUp(t *testing.T) {
 	}
 }
 
-func TestTheFloorHoldsMembersThatVanish(t *testing.T) {
-	b := newBench(t, usual())
-	b.sync(web(1, 2, 3, 4, 5, 6))
-	b.sync(web(1))
-	b.expectMembers(1, 2, 3, 4, 5, 6)
-	b.health(false, 6)
-	b.pass(19 * time.Second)
-	b.sync(web(1))
-	b.expectMembers(1, 2, 3, 4, 5)
-	b.pass(time.Second)
-	b.sync(web(1))
-	b.expectMembers(1)
+func TestFormerMembersServeOnlyUntilANewOneIsProbed(t *testing.T) {
+	for name, end := range map[string]func(*bench){
+		"up": func(b *bench) { b.health(true, 4) }, "down": func(b *bench) { b.health(false, 4) }, "late": func(b *bench) { b.pass(2 * time.Second) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t, bigiptest.Options{})
+			b.sync(web(1, 2, 3))
+			b.health(true, 1, 2, 3)
+			b.sync(web(4))
+			b.expectMembers(1, 2, 3, 4)
+			end(b)
+			b.sync(web(4))
+			b.expectMembers(4)
+		})
+	}
 }
 
-func TestTheFloorLetsAnnouncedMembersGo(t *testing.T) {
+func TestMostMembersDrainAtOnce(t *testing.T) {
 	b := newBench(t, usual())
 	b.sync(web(1, 2, 3, 4, 5))
 	b.sync(web(1, -2, -3, -4, -5))
@@ -155,19 +158,6 @@ func TestPainAllMembersAreDeletedWhenOnePodRestarts(t *testing.T) {
 	b.expectMembers(1, 2, 4)
 }
 
-func TestPainPoolsAreEmptiedOnAnErrorOfTheKubernetesAPI(t *testing.T) {
-	b := newBench(t, usual())
-	b.sync(web(1, 2, 3))
-	b.expectWrites(func() {
-		for range 3 {
-			b.sync(web())
-			b.pass(15 * time.Second)
-			b.sync(web())
-			b.sync(web(1, 2, 3))
-		}
-	})
-}
-
 func TestPainMembersAreStaleUntilARestart(t *testing.T) {
 	b := newBench(t, usual())
 	b.sync(web(1, 2))
@@ -177,4 +167,16 @@ func TestPainMembersAreStaleUntilARestart(t *testing.T) {
 	b.expectMembers(1, 2)
 	b.resync(web(2, 3))
 	b.expectMembers(2, 3)
+}
+
+// No monitor may be there to find it down, and its clients would send into the void.
+func TestAMemberForUDPGoesWithItsFlows(t *testing.T) {
+	b := newBench(t, usual())
+	s := web(1, 2)
+	s.Ports[0].Protocol = UDP
+	b.device.SetStats(b.sync(s).Ports[0].Pool, b.memberName(1), bigiptest.Stats{Connections: 1})
+	s.Ports[0].Members = s.Ports[0].Members[1:]
+	if members := b.sync(s).Ports[0].Members; len(members) != 1 {
+		t.Errorf("got %+v", members)
+	}
 }

@@ -12,9 +12,12 @@ import (
 // owner is a cluster in a partition: it names objects and recognizes them.
 type owner struct{ partition, cluster, prefix string }
 
-func newOwner(partition, cluster string) owner {
-	sum := sha256.Sum256([]byte(cluster))
-	return owner{partition, cluster, fmt.Sprintf("drover_%x_", sum[:5])}
+func newOwner(partition, cluster string) owner { return owner{partition, cluster, Prefix(cluster)} }
+
+// Prefix returns how the names of all objects of a cluster begin.
+func Prefix(clusterID string) string {
+	sum := sha256.Sum256([]byte(clusterID))
+	return fmt.Sprintf("drover_%x_", sum[:5])
 }
 
 func (o owner) mark(key Key) string {

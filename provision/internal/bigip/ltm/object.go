@@ -76,13 +76,14 @@ func (all objects) owns(r ref) bool {
 	return ok && !found.foreign
 }
 
+// profile is a profile on a virtual server. A device goes by "name" in what it is sent, and ignores "fullPath".
 type profile struct {
-	FullPath string `json:"fullPath"`
+	FullPath string `json:"name"`
 	Context  string `json:"context"`
-	http     bool   // the device has said that it is an HTTP profile
+	kind     kind   // if the device has said it
 }
 
-func (p profile) isHTTP() bool { return p.http }
+func (p profile) isHTTP() bool { return p.kind == kindProfileHTTP }
 
 type member struct {
 	fullPath    string
@@ -109,6 +110,7 @@ type item struct {
 	poolItem
 	virtualItem
 	Destination                    string
+	Enforcement                    struct{ MaxHeaderCount, MaxHeaderSize int }
 	Send, Recv                     string
 	Interval, Timeout, IdleTimeout any // numbers in some kinds, texts in others
 }
@@ -152,7 +154,9 @@ func (it item) object(k kind, mark string) object {
 			persist = append(persist, "/"+p.Partition+"/"+p.Name)
 		}
 		for _, p := range it.ProfilesReference.Items {
-			o.profiles = append(o.profiles, profile{p.FullPath, p.Context, strings.Contains(p.NameReference.Link, kindProfileHTTP.collection()+"/")})
+			_, below, _ := strings.Cut(p.NameReference.Link, "/tm/ltm/")
+			of, _, _ := strings.Cut(below, "/~")
+			o.profiles = append(o.profiles, profile{p.FullPath, p.Context, kind(of)})
 		}
 		o.settings = settings{
 			"destination": it.Destination, "ipProtocol": it.IPProtocol, "pool": it.Pool,
@@ -175,7 +179,8 @@ func (it item) object(k kind, mark string) object {
 		o.settings = settings{"timeout": scalar(it.Timeout)}
 	case kindProfileTCP, kindProfileUDP:
 		o.settings = settings{"idleTimeout": scalar(it.IdleTimeout)}
-	case kindProfileHTTP: // it inherits all
+	case kindProfileHTTP:
+		o.settings = settings{"enforcement": fmt.Sprint(it.Enforcement.MaxHeaderCount, it.Enforcement.MaxHeaderSize)}
 	default:
 		o.settings = settings{
 			"interval": scalar(it.Interval), "timeout": scalar(it.Timeout), "destination": it.Destination,
@@ -203,6 +208,10 @@ func (s settings) body(k kind) map[string]any {
 			body[name] = cmp.Or(text, "none")
 		case name == "sourceAddressTranslation":
 			body[name] = map[string]string{"type": text}
+		case name == "enforcement":
+			var count, size int
+			_, _ = fmt.Sscan(text, &count, &size) // it is drover's own text
+			body[name] = map[string]int{"maxHeaderCount": count, "maxHeaderSize": size}
 		case name == "persist":
 			list := []map[string]string{}
 			if partition, profile, ok := strings.Cut(strings.TrimPrefix(text, "/"), "/"); ok {

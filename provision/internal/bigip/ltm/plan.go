@@ -37,9 +37,9 @@ type situation struct {
 
 // steps is a plan: the writes that can be made now, by urgency, and what stands in the way of others.
 type steps struct {
-	restrict, build, disable, remove []write
-	problems                         []error
-	warnings                         []string
+	restrict, join, disable, build, remove []write
+	problems                               []error
+	warnings                               []string
 }
 
 // plan compares what the device has with what is wanted. Make the first write, and plan again.
@@ -75,7 +75,7 @@ func plan(s situation) steps {
 
 // next returns the most urgent write that has not failed.
 func (p steps) next(failed map[string]bool) (write, bool) {
-	for _, writes := range [][]write{p.restrict, p.build, p.disable, p.remove} {
+	for _, writes := range [][]write{p.restrict, p.join, p.disable, p.build, p.remove} {
 		for _, w := range writes {
 			if !failed[w.text] {
 				return w, true

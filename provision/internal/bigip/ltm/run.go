@@ -13,6 +13,12 @@ import (
 	"github.com/droverctl/drover/provision/internal/bigip/icontrol"
 )
 
+// ErrUnfinished is part of the error of a call whose Options.Turn is over. The next call goes on.
+const ErrUnfinished = failure("there is more to write")
+
+// ErrAddressTaken is part of the error of Sync if others use the Service's address in a partition that the user cannot see.
+const ErrAddressTaken = failure("others use the address on the BIG-IP")
+
 // trusted is for how long one call relies on what it has read itself.
 const trusted = time.Second
 
@@ -26,7 +32,7 @@ type writer struct {
 func (w *writer) write(ctx context.Context, method, path string, body, into any) error {
 	// A standby unit accepts writes, and the next sync discards them.
 	if now := w.b.options.Now(); w.active.IsZero() || now.Sub(w.active) > trusted {
-		if err := requireActive(ctx, w.unit); err != nil {
+		if err := w.b.requireActive(ctx, w.unit); err != nil {
 			return err
 		}
 		w.active = now
@@ -44,17 +50,18 @@ func (w *writer) write(ctx context.Context, method, path string, body, into any)
 type run struct {
 	writer
 	situation
-	entry     *entry
-	digest    [32]byte
-	unchanged bool // the Service is the one that was last in step
-	loaded    bool // have comes from a Load since the last run
-	doubted   map[ref]bool
-	read      map[ref]time.Time
-	counted   map[ref]bool // pools with connections counted since they were read and a member was closed
-	attempts  map[string]int
-	freed     []netip.Addr // of deleted members
-	refusals  []error
-	changes   []Change
+	entry      *entry
+	digest     [32]byte
+	unchanged  bool // the Service is the one that was last in step
+	loaded     bool // have comes from a Load since the last run
+	doubted    map[ref]bool
+	read       map[ref]time.Time
+	counted    map[ref]bool // pools with connections counted since they were read and a member was closed
+	attempts   map[string]int
+	freed      []netip.Addr // of deleted members
+	refusals   []error
+	unfinished bool // its turn is over
+	changes    []Change
 }
 
 // finish writes until nothing is left that can be written now.
@@ -76,8 +83,14 @@ func (r *run) finish(ctx context.Context) (Result, error) {
 			failures = append(failures, failure)
 		}
 	}
+	if err == nil && r.unfinished {
+		failures = append(failures, ErrUnfinished)
+	}
 	r.b.mu.Lock()
 	r.entry.timers, r.entry.doubted = r.timers, r.doubted
+	if err == nil && r.unfinished {
+		r.entry.unfinished = r
+	}
 	if len(r.want.ports) == 0 {
 		r.entry.inStep = [32]byte{}
 	} else if len(failures) == 0 {
@@ -108,7 +121,7 @@ func (r *run) advance(ctx context.Context) error {
 			}
 		}
 	}
-	justRead := map[ref]bool{}
+	justRead, began := map[ref]bool{}, r.options.Now()
 	for {
 		for ref := range r.doubted {
 			if err := r.look(ctx, ref); err != nil {
@@ -123,6 +136,10 @@ func (r *run) advance(ctx context.Context) error {
 				return err
 			}
 			continue
+		}
+		if r.options.Turn > 0 && len(r.changes) > 0 && r.now.Sub(began) > r.options.Turn {
+			r.unfinished = true
+			return nil
 		}
 		for _, ref := range append(w.needs, w.ref) {
 			// However slow the device is, what was read since the last write is as new as can be had.
@@ -185,6 +202,11 @@ func (r *run) attempt(ctx context.Context, w write) error {
 	r.doubted[w.ref] = true
 	if !icontrol.Refusal(err) {
 		return fmt.Errorf("cannot %s: %w", w.text, err)
+	}
+	if w.ref.kind == kindVirtual && icontrol.Says(err, "0107176c") {
+		r.failed[w.text] = true
+		r.refusals = append(r.refusals, fmt.Errorf("%w: %s", ErrAddressTaken, r.want.address))
+		return nil
 	}
 	outdated := errors.Is(err, icontrol.ErrExists) || errors.Is(err, icontrol.ErrAbsent)
 	if !outdated || r.attempts[w.text] == attempts {

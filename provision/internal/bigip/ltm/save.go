@@ -1,6 +1,7 @@
 package ltm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ const (
 	savePause    = 10 * time.Second
 	deniedPause  = time.Minute // each attempt is a line in the device's audit log
 	handOverTime = 10 * time.Second
+	syncTime     = time.Minute // for which a group may say that not all devices are synced
 )
 
 // ErrNotSaved is part of an error that leaves the active unit's running configuration as wanted: it
@@ -26,6 +28,9 @@ const ErrNotSaved = failure("the changes are in effect, but may not last")
 // ErrNotSynced is part of an error with ErrNotSaved if the peers lack the changes.
 const ErrNotSynced = failure("the group is not synced")
 
+// errSyncing is normal for some seconds after each change.
+const errSyncing = failure("the sync does not end")
+
 type failure string
 
 func (f failure) Error() string { return string(f) }
@@ -33,17 +38,23 @@ func (f failure) Error() string { return string(f) }
 // backlog is what remains to be done about earlier writes.
 type backlog struct {
 	unsaved, unsynced bool
-	saved             time.Time // of the last attempt
-	denial            error     // of the last attempt, if the user may not save or sync
+	saved             time.Time     // of the last attempt
+	took              time.Duration // that one
+	syncing           time.Time     // since when the group has been syncing
+	denial            error         // of the last attempt, if the user may not save or sync
 	denied            time.Time
 	compared          bool // the peers were searched for writes that an earlier process has not synced
 }
 
 // Save makes earlier writes last. It deletes nodes that they have left unused, syncs the group if the
-// active unit alone has changes, and saves the configuration, at most every 10 s. It makes no request
+// active unit alone has changes, and saves the partition: at most every 10 s, and less often if that takes long.
+// It makes no request
 // if nothing is to be done. A sync copies the whole configuration, also what others have changed on
 // the active unit. If a peer has changes of its own, they are kept and Save returns ErrNotSaved.
 func (b *Balancer) Save(ctx context.Context) error { return b.save(ctx, savePause) }
+
+// SaveNow is Save without the pause between two saves.
+func (b *Balancer) SaveNow(ctx context.Context) error { return b.save(ctx, 0) }
 
 func (b *Balancer) save(ctx context.Context, pause time.Duration) error {
 	if err := b.saving.Lock(ctx); err != nil {
@@ -66,7 +77,10 @@ func (b *Balancer) persist(ctx context.Context, unit *icontrol.Client, pause tim
 	}
 	// The flags are cleared first, so that a write that ends meanwhile sets them again.
 	var failures []error
-	sync, save := b.backlog.unsynced, b.backlog.unsaved && now.Sub(b.backlog.saved) >= pause
+	sync, save := b.backlog.unsynced, b.backlog.unsaved && now.Sub(b.backlog.saved) >= min(max(pause, 16*b.backlog.took), 30*pause)
+	if b.unshared {
+		failures = append(failures, fmt.Errorf("%w: the partition %s is in no device group; have its administrators put it into the pair's", ErrNotSynced, b.owner.partition))
+	}
 	b.backlog.unsynced = false
 	if save {
 		b.backlog.unsaved, b.backlog.saved = false, now
@@ -74,15 +88,22 @@ func (b *Balancer) persist(ctx context.Context, unit *icontrol.Client, pause tim
 	b.mu.Unlock()
 	if sync {
 		synced, err := syncGroup(ctx, unit)
+		if b.backlog.syncing = cmp.Or(b.backlog.syncing, now); !errors.Is(err, errSyncing) { // only the holder of b.saving uses it
+			b.backlog.syncing = time.Time{}
+		} else if now.Sub(b.backlog.syncing) < syncTime {
+			err = nil
+		}
 		if sync = !synced; err != nil {
 			failures = append(failures, fmt.Errorf("%w: %w", ErrNotSynced, err))
 		}
 	}
 	if save {
-		err := unit.Save(ctx)
+		began := b.options.Now()
+		err := unit.Save(ctx, b.owner.partition)
+		b.backlog.took = b.options.Now().Sub(began)
 		if save = err != nil; save {
 			failures = append(failures, fmt.Errorf("cannot save the configuration, so a reboot would lose the last changes%s: %w",
-				ifDenied(err, "; save it on the BIG-IP, or give the user a role that may save"), err))
+				ifDenied(err, "; the controller puts them back after one"), err))
 		}
 	}
 	b.mu.Lock()
@@ -107,15 +128,15 @@ func syncGroup(ctx context.Context, unit *icontrol.Client) (bool, error) {
 		return false, err
 	case status.Status == "Standalone" || status.Status == "In Sync":
 		return true, nil
-	case status.Status == "Syncing":
-		return false, nil
+	case status.Status == "Syncing" || status.Status == "Not All Devices Synced":
+		return false, fmt.Errorf("%s: %w: %s", unit.Host(), errSyncing, status.Status)
 	case !status.Ahead:
 		return false, fmt.Errorf("%s: its peers lack the last changes, and a sync could fail or overwrite theirs; sync the group by hand: %s: %s",
 			unit.Host(), status.Status, strings.Join(status.Details, "; "))
 	}
 	if err := unit.SyncTo(ctx, status.Group); err != nil {
 		return false, fmt.Errorf("cannot sync the device group %s%s: %w", status.Group,
-			ifDenied(err, "; turn on its automatic sync, or give the user a role that may sync"), err)
+			ifDenied(err, "; turn on its automatic sync"), err)
 	}
 	return false, nil
 }
@@ -137,7 +158,7 @@ func (b *Balancer) handOver(ctx context.Context, former *icontrol.Client) {
 	ctx, cancel := wait.WithTimeout(ctx, handOverTime)
 	defer cancel()
 	for pause := 10 * time.Millisecond; unsynced; pause *= 2 {
-		if synced, err := syncGroup(ctx, former); synced || err != nil {
+		if synced, err := syncGroup(ctx, former); synced || err != nil && !errors.Is(err, errSyncing) {
 			return
 		}
 		if wait.Sleep(ctx, pause) != nil {

@@ -17,7 +17,8 @@ type Service struct {
 	Ports           []Port
 	SourceRanges    []netip.Prefix // the clients that get through; empty: all. Those of the other IP family admit no client.
 	Affinity        time.Duration  // how long a client address stays with its member, in whole seconds; 0: not at all
-	KeepSource      bool           // members see the client's address, and must route their answers through the device
+	KeepSource      []netip.Prefix // the clients whose addresses members see. Their answers must be routed through the device.
+	Near            []netip.Prefix // exceptions to KeepSource: clients that members answer directly
 	IdleTimeout     time.Duration  // of a silent connection, in whole seconds; 0: the device's (TCP 300 s, UDP 60 s)
 }
 
@@ -37,6 +38,7 @@ type Port struct {
 	HTTP     bool // clients speak plain HTTP/1 over TCP: an HTTP profile counts their requests
 	Monitor  Monitor
 	Members  []Member
+	Unfit    []netip.AddrPort // those that are known not to serve: they get no new connection, even if no other member is up
 }
 
 // MonitorKind is how members are probed.
@@ -62,8 +64,8 @@ type Monitor struct {
 //
 // List a pod that terminates, or a node that is drained, as Draining for as long as it exists: it
 // gets no new connections and keeps those that it has. A member that is no longer listed is drained
-// too, and deleted when it has no connections or Options.DrainTimeout is over. See Options.Floor
-// for when either is put off.
+// too, and deleted when it has no TCP connections or Options.DrainTimeout is over. Both are put off
+// while the members that take its place are not up yet: see Options.Hold.
 type Member struct {
 	Addr     netip.AddrPort
 	Draining bool
@@ -74,6 +76,16 @@ type State struct {
 	Namespace, Name string
 	Address         netip.Addr  // of its virtual servers; not valid if it has none
 	Ports           []PortState // by protocol and port
+	// Sources are the sources of its virtual servers, and KeepSource those of them without SNAT.
+	Sources, KeepSource []netip.Prefix
+}
+
+// Virtuals returns how many virtual servers there are.
+func (s State) Virtuals() (n int) {
+	for _, p := range s.Ports {
+		n += len(p.Virtuals)
+	}
+	return n
 }
 
 // PortState is what the device has for one port.
@@ -81,6 +93,7 @@ type PortState struct {
 	Protocol Protocol
 	Port     uint16
 	Pool     string   // full path; empty if there is none
+	Monitor  Monitor  // the kind and the port of the pool's; MonitorNone also if there is no pool
 	Virtuals []string // full paths
 	Members  []MemberState
 }
@@ -104,7 +117,7 @@ type Result struct {
 	Exists   bool          // every virtual server of the Service is on the device, at its address and with its pool
 	Again    time.Duration // when to call Sync again though the Service stays the same; 0: after the next Load
 	Changes  []Change      // what this call has written
-	Warnings []string      // in plain words: members that the floor holds, members of others
+	Warnings []string      // in plain words: members that are held, members of others
 }
 
 // Change is one write.
@@ -128,12 +141,11 @@ type Traffic struct {
 type Options struct {
 	// DrainTimeout is how long a member that is no longer listed may keep connections. Zero: 30 s.
 	DrainTimeout time.Duration
-	// Floor is the share of a pool's serving members that must be left for members to go at once
-	// that were never listed as Draining. For those that are, one member that is up must be left.
-	// Otherwise they serve on for Hold, or until their monitor finds them down. Zero: 0.5.
-	Floor float64
-	// Hold is how long the floor keeps a member. Zero: 20 s.
+	// Hold is how long a member that is listed as Draining serves on while no other is up. Zero: 20 s. One that is no
+	// longer listed serves on only until a new one has been probed, for a tenth of that at most.
 	Hold time.Duration
+	// Turn is for how long one call of Sync or Remove goes on writing, before it returns ErrUnfinished. Zero: to its end.
+	Turn time.Duration
 	// Now is the clock. Nil: time.Now.
 	Now func() time.Time
 }

@@ -54,7 +54,7 @@ func (b *Balancer) Stats(ctx context.Context) (map[Key]Traffic, error) {
 		return nil, fmt.Errorf("%w: it has not been read yet", icontrol.ErrUnavailable)
 	}
 	var stats icontrol.Stats
-	if err := unit.Get(ctx, kindVirtual.collection()+"/stats", &stats); err != nil {
+	if err := unit.Get(ctx, kindVirtual.collection()+"/stats?$select=tmName,totRequests,clientside.curConns,clientside.totConns,clientside.bitsIn,clientside.bitsOut", &stats); err != nil {
 		return nil, err
 	}
 	rows := stats.Rows()

@@ -1,6 +1,7 @@
 package ltm
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -34,10 +35,22 @@ func (b *Balancer) Remove(ctx context.Context, namespace, name string) error {
 	return err
 }
 
-// RemoveAll deletes all that the cluster has on the device, syncs the group and saves at once. It
-// goes on after what the device refuses. It returns nil when it has looked again and found nothing.
-// An error with ErrNotSaved means that all is deleted, but can come back with a reboot or a failover.
+// RemoveAll is Clear, and then syncs the group and saves at once. An error with ErrNotSaved means that all is deleted,
+// but can come back with a reboot or a failover.
 func (b *Balancer) RemoveAll(ctx context.Context) error {
+	err := b.Clear(ctx)
+	if err != nil && (b.current() == nil || errors.Is(err, icontrol.ErrUnavailable)) {
+		return err
+	}
+	b.mu.Lock()
+	b.backlog.unsaved = true // an earlier process may have ended between its last deletion and the save
+	b.mu.Unlock()
+	return cmp.Or(err, b.SaveNow(ctx))
+}
+
+// Clear deletes all that the cluster has on the active unit. It goes on after what the device refuses. It returns nil
+// when it has looked again and found nothing.
+func (b *Balancer) Clear(ctx context.Context) error {
 	if err := b.Load(ctx); err != nil {
 		return err
 	}
@@ -49,18 +62,13 @@ func (b *Balancer) RemoveAll(ctx context.Context) error {
 		}
 		failures = append(failures, err)
 	}
-	failures = append(failures, b.Load(ctx), b.sweep(ctx, b.current()))
-	b.mu.Lock()
-	b.backlog.unsaved = true // an earlier process may have ended between its last deletion and the save
-	b.mu.Unlock()
-	saved := b.save(ctx, 0)
-	if err := errors.Join(failures...); err != nil {
+	if err := errors.Join(append(failures, b.Load(ctx), b.sweep(ctx, b.current()))...); err != nil {
 		return err
 	}
 	if left := b.Services(); len(left) > 0 {
 		return fmt.Errorf("the objects of the Service %s/%s are on the BIG-IP again: stop the cluster's controller first", left[0].Namespace, left[0].Name)
 	}
-	return saved
+	return nil
 }
 
 func (b *Balancer) converge(ctx context.Context, want wanted) (Result, error) {
@@ -111,7 +119,10 @@ func (b *Balancer) begin(e *entry, want wanted) *run {
 			taken: b.others.taken[want.address], failed: map[string]bool{},
 		},
 	}
-	e.loaded = false
+	if last := e.unfinished; last != nil && last.digest == digest && last.unit == r.unit {
+		r.attempts, r.failed, r.refusals = last.attempts, last.failed, last.refusals
+	}
+	e.loaded, e.unfinished = false, nil
 	maps.Copy(r.have, e.have)
 	maps.Copy(r.doubted, e.doubted)
 	return r
@@ -119,7 +130,7 @@ func (b *Balancer) begin(e *entry, want wanted) *run {
 
 // comparable returns all that is wanted as values that print the same if they are the same.
 func (w wanted) comparable() []any {
-	all := []any{w.sources}
+	all := []any{w.sources, w.kept}
 	for _, port := range w.ports {
 		all = append(all, port.pool, port.monitor, port.profiles, port.virtual, port.staying)
 	}

@@ -13,11 +13,6 @@ func (o object) source() netip.Prefix {
 	return source
 }
 
-// admits reports whether all of a range is within one of the wanted ranges.
-func (w wanted) admits(source netip.Prefix) bool {
-	return slices.ContainsFunc(w.sources, func(p netip.Prefix) bool { return p.Bits() <= source.Bits() && p.Contains(source.Addr()) })
-}
-
 // virtualsOf returns the cluster's virtual servers for the port with the given pool.
 func (all objects) virtualsOf(pool string) []ref {
 	return slices.DeleteFunc(all.ours(), func(r ref) bool {
@@ -62,7 +57,9 @@ func (p *steps) virtuals(s situation, port wantedPort, kept map[ref]bool) {
 	}
 	for _, source := range s.want.sources {
 		want := part{settings: maps.Clone(port.virtual)}
-		want.settings["source"] = source.String()
+		if want.settings["source"] = source.String(); s.want.kept[source] {
+			want.settings["sourceAddressTranslation"] = "none"
+		}
 		var exists bool
 		if want.ref, exists = assigned[source]; !exists {
 			want.ref = s.freeName(port, kept)
@@ -75,7 +72,7 @@ func (p *steps) virtuals(s situation, port wantedPort, kept map[ref]bool) {
 		case exists && have.source() != source:
 			w := s.patch(want.ref, map[string]any{"source": source.String()}, nil)
 			p.restrict = append(p.restrict, w)
-			kept[want.ref] = !s.failed[w.text] || s.want.admits(have.source())
+			kept[want.ref] = !s.failed[w.text] || Within(have.source(), s.want.sources)
 		case !available:
 		case !exists:
 			w := s.creation(want, needs)
@@ -84,7 +81,7 @@ func (p *steps) virtuals(s situation, port wantedPort, kept map[ref]bool) {
 		default:
 			body := s.differences(want)
 			after := object{profiles: s.profiles(have, port)}
-			if !have.hasProfile(port.profile) || have.hasProfile(port.http) != after.hasProfile(port.http) {
+			if len(have.profiles) != len(after.profiles) || slices.ContainsFunc(after.profiles, func(p profile) bool { return !have.hasProfile(p.FullPath) }) {
 				body["profiles"] = after.profiles
 			}
 			if len(body) > 0 {
@@ -104,7 +101,7 @@ func (s situation) freeName(port wantedPort, kept map[ref]bool) ref {
 }
 
 // profiles exchanges the cluster's profiles, and keeps those that others have attached, which may protect the Service.
-// A virtual server can have only one HTTP profile: one of others counts requests as well.
+// A virtual server can have only one profile of a kind for each side: one of others takes the place of the cluster's.
 func (s situation) profiles(have object, port wantedPort) []profile {
 	others := slices.DeleteFunc(slices.Clone(have.profiles), func(p profile) bool {
 		return slices.Contains([]string{"/Common/tcp", "/Common/udp", "/Common/fastL4"}, p.FullPath) ||
@@ -112,6 +109,10 @@ func (s situation) profiles(have object, port wantedPort) []profile {
 	})
 	if port.isHTTP && !slices.ContainsFunc(others, profile.isHTTP) {
 		others = append(others, profile{FullPath: port.http, Context: "all"})
+	}
+	if slices.ContainsFunc(others, func(p profile) bool { return p.kind == kind("profile/"+port.virtual["ipProtocol"]) }) {
+		// The stock profile may serve the other side.
+		return append(others, slices.DeleteFunc(slices.Clone(have.profiles), func(p profile) bool { return p.FullPath != port.profile || p.Context == "all" })...)
 	}
 	return append(others, profile{FullPath: port.profile, Context: "all"})
 }

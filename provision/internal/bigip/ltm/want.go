@@ -15,7 +15,8 @@ import (
 type wanted struct {
 	key     Key
 	address netip.Addr
-	sources []netip.Prefix // one for each virtual server of a port
+	sources []netip.Prefix        // one for each virtual server of a port
+	kept    map[netip.Prefix]bool // the sources without SNAT
 	ports   []wantedPort
 }
 
@@ -29,6 +30,7 @@ type wantedPort struct {
 	isHTTP   bool
 	listed   map[netip.AddrPort]Member
 	staying  []netip.AddrPort // the members that are not draining, in order
+	unfit    []netip.AddrPort
 	sticky   bool
 }
 
@@ -53,7 +55,7 @@ func (s Service) validate() error {
 		return errors.New("it has no ports")
 	case s.Affinity < 0 || s.IdleTimeout < 0:
 		return errors.New("a timeout is negative")
-	case slices.ContainsFunc(s.SourceRanges, func(p netip.Prefix) bool { return !p.IsValid() }):
+	case slices.ContainsFunc(slices.Concat(s.SourceRanges, s.KeepSource, s.Near), func(p netip.Prefix) bool { return !p.IsValid() }):
 		return errors.New("a source range is not valid")
 	}
 	for i, p := range s.Ports {
@@ -79,19 +81,58 @@ func (s Service) validate() error {
 	return nil
 }
 
-// want renders a valid Service.
-func (o owner) want(s Service) wanted {
-	w := wanted{key: Key{s.Namespace, s.Name}, address: s.Address}
+// Virtuals returns how many virtual servers the Service takes. Without an Address it counts those of IPv4.
+func (s Service) Virtuals() int {
+	sources, _ := s.sources()
+	return len(sources) * len(s.Ports)
+}
+
+// sources returns one range for each virtual server of a port, and those whose clients keep their addresses. The device
+// picks the narrowest that has the client.
+func (s Service) sources() (all []netip.Prefix, kept map[netip.Prefix]bool) {
+	address := cmp.Or(s.Address, netip.IPv4Unspecified())
 	for _, source := range s.SourceRanges {
-		if source.Addr().Is4() == s.Address.Is4() {
-			w.sources = append(w.sources, source.Masked())
+		if source.Addr().Is4() == address.Is4() {
+			all = append(all, source.Masked())
 		}
 	}
 	if len(s.SourceRanges) == 0 {
-		w.sources = []netip.Prefix{netip.PrefixFrom(s.Address, 0).Masked()}
+		all = []netip.Prefix{netip.PrefixFrom(address, 0).Masked()}
 	}
-	slices.SortFunc(w.sources, netip.Prefix.Compare)
-	w.sources = slices.Compact(w.sources)
+	keep := overlaps(all, s.KeepSource)
+	all, kept = distinct(slices.Concat(all, keep, overlaps(keep, s.Near))), map[netip.Prefix]bool{}
+	for _, source := range all {
+		kept[source] = Within(source, s.KeepSource) && !Within(source, s.Near)
+	}
+	return all, kept
+}
+
+// overlaps returns the ranges that are in one of a and in one of b.
+func overlaps(a, b []netip.Prefix) (both []netip.Prefix) {
+	for _, x := range a {
+		for _, y := range b {
+			if x.Overlaps(y) {
+				both = append(both, slices.MaxFunc([]netip.Prefix{x, y}, func(p, q netip.Prefix) int { return p.Bits() - q.Bits() }).Masked())
+			}
+		}
+	}
+	return both
+}
+
+// Within reports whether all of a range is in one of the networks.
+func Within(p netip.Prefix, networks []netip.Prefix) bool {
+	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Bits() <= p.Bits() && n.Contains(p.Addr()) })
+}
+
+func distinct(all []netip.Prefix) []netip.Prefix {
+	slices.SortFunc(all, netip.Prefix.Compare)
+	return slices.Compact(all)
+}
+
+// want renders a valid Service.
+func (o owner) want(s Service) wanted {
+	w := wanted{key: Key{s.Namespace, s.Name}, address: s.Address}
+	w.sources, w.kept = s.sources()
 	for _, p := range s.Ports {
 		w.ports = append(w.ports, o.wantPort(s, p))
 	}
@@ -112,6 +153,7 @@ func (o owner) wantPort(s Service, p Port) wantedPort {
 		http:    o.fullPath(name + "_requests"),
 		isHTTP:  p.HTTP && p.Protocol == TCP,
 		listed:  map[netip.AddrPort]Member{},
+		unfit:   p.Unfit,
 		sticky:  s.Affinity > 0,
 	}
 	for _, monitor := range w.monitor {
@@ -119,9 +161,6 @@ func (o owner) wantPort(s Service, p Port) wantedPort {
 	}
 	if p.Protocol == UDP {
 		w.pool.settings["serviceDownAction"] = "reselect" // a client that keeps sending would stay with a dead member
-	}
-	if s.KeepSource {
-		w.virtual["sourceAddressTranslation"] = "none"
 	}
 	if s.Affinity > 0 {
 		w.profiles = append(w.profiles, part{ref{kindPersistence, name + "_affinity"}, settings{"timeout": strconv.Itoa(seconds(s.Affinity))}})
@@ -133,8 +172,8 @@ func (o owner) wantPort(s Service, p Port) wantedPort {
 	}
 	if w.isHTTP {
 		// It is a profile of the cluster's own, so that /Common/http on a virtual server is known to be from others.
-		// Not seen on a device: that it makes totRequests count, and that WebSockets pass it without a websocket profile.
-		w.profiles = append(w.profiles, part{ref{kindProfileHTTP, name + "_requests"}, settings{}})
+		// The parent resets a request with more than 64 headers, or 32 KiB of them, which the pod may well take.
+		w.profiles = append(w.profiles, part{ref{kindProfileHTTP, name + "_requests"}, settings{"enforcement": "256 131072"}})
 	}
 	for _, m := range p.Members {
 		// A new pod can have the address of one that is still listed as terminating.
@@ -173,4 +212,11 @@ func wantMonitor(name string, p Port) []part {
 		s["destination"] = withPort("*", m.Port)
 	}
 	return []part{{ref{k, name}, s}}
+}
+
+// monitorNamed is the reverse of wantMonitor for the end of a name, such as "tcp8080".
+func monitorNamed(end string) Monitor {
+	kind := strings.TrimRight(end, "0123456789")
+	port, _ := strconv.ParseUint(end[len(kind):], 10, 16)
+	return Monitor{Kind: MonitorKind(cmp.Or(kind, string(MonitorNone))), Port: uint16(port)}
 }

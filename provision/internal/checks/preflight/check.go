@@ -27,7 +27,9 @@ type Inputs struct {
 	NewBigIPs []string
 	// ServicesLogins holds, by name, why BIG-IPs could not be read with their services blocks. Each error ends in a fix.
 	ServicesLogins map[string]error
-	Now            time.Time
+	// ServicesWarnings holds, by name, what is amiss with BIG-IPs that could be read.
+	ServicesWarnings map[string][]string
+	Now              time.Time
 	// Starts reports whether the plan starts or restarts a unit on a host. It is nil if there is no plan.
 	Starts func(host, unit string) bool
 	// MovesRules reports whether the plan moves Calico's rules on a host out of legacy iptables. It may be nil.

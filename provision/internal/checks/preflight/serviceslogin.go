@@ -18,6 +18,13 @@ func servicesLogin(r checkInput) diag.Problems {
 				Summary: "a master cannot read its partition for Services: " + why, Fix: fix,
 			})
 		}
+		for _, text := range r.ServicesWarnings[f5.Name] {
+			all = append(all, diag.Problem{
+				Host: f5.Name, Severity: diag.Warning, At: f5.Services.Where.Block.Ptr(),
+				Measured: "a step of the selftest is not ok", Wanted: "all steps ok",
+				Summary: text, Fix: "ask its administrators; `drover bigip selftest " + f5.Name + "` shows all steps",
+			})
+		}
 	}
 	return all
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/bigip/bgp"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
@@ -155,12 +154,7 @@ func (in Inputs) configure(ctx context.Context, w resource.Env, f5 inventory.Big
 			return err
 		}
 	}
-	// Pass the lines on stdin rather than as arguments, because one may contain the BGP password.
-	_, err = shell.Run(ctx, host.Cmd{
-		Argv: []string{"imish", "-r", "0"}, Stdin: strings.NewReader(strings.Join(bgp.Paste(lines), "\n") + "\n"),
-		Hide: []string{f5.Password.Reveal()},
-	})
-	return err
+	return bgp.Enter(ctx, shell, bgp.Paste(lines), f5.Password.Reveal())
 }
 
 // missingConfig returns the lines that are missing in the configuration of a BIG-IP.

@@ -149,11 +149,7 @@ func TestEveryExampleIsACompleteGraph(t *testing.T) {
 
 // Whether a host downloads an artifact or receives it is not part of the wanted state.
 func TestPushChangesNoItem(t *testing.T) {
-	content, err := os.ReadFile("../../../../examples/lab/inventory.hcl")
-	if err != nil {
-		t.Fatal(err)
-	}
-	push := strings.Replace(string(content), "artifacts {", "artifacts {\n  pull = \"push\"", 1)
+	push := strings.Replace(labInventory(t), "artifacts {", "artifacts {\n  pull = \"push\"", 1)
 	file := filepath.Join(t.TempDir(), "inventory.hcl")
 	if err := os.WriteFile(file, []byte(push), 0o600); err != nil {
 		t.Fatal(err)
@@ -300,4 +296,14 @@ func TestMembersThatTheInventoryDoesNotNameAreKept(t *testing.T) {
 		return
 	}
 	t.Error("no BIG-IP has neighbors")
+}
+
+// labInventory returns the lab's inventory, fit for another directory.
+func labInventory(t *testing.T) string {
+	dir, _ := filepath.Abs("../../../../examples/lab")
+	text, err := os.ReadFile(dir + "/inventory.hcl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.ReplaceAll(string(text), "bigip-ca.crt", dir+"/bigip-ca.crt")
 }

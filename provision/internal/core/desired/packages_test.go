@@ -15,10 +15,7 @@ import (
 // Packages are only installed if the inventory allows it. Their users then depend on them.
 func TestPackages(t *testing.T) {
 	const example = "../../../../examples/lab/inventory.hcl"
-	text, err := os.ReadFile(example)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := []byte(labInventory(t))
 	allowing := filepath.Join(t.TempDir(), "inventory.hcl")
 	if err := os.WriteFile(allowing, append(text, "\npackages {\n  install = true\n}\n"...), 0o600); err != nil {
 		t.Fatal(err)

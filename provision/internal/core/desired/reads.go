@@ -7,6 +7,7 @@ import (
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/versions"
@@ -91,6 +92,9 @@ func masterReads(c *inventory.Cluster) probe.Scope {
 			manifests.ControllerManagerKubeconfig, manifests.SchedulerKubeconfig, manifests.ControllerKubeconfig,
 			trust.Seal().Path, versions.Path,
 		},
+	}
+	for _, f5 := range c.ServingBigIPs() {
+		s.Paths = append(s.Paths, lbconfig.LoginPath(f5.Name))
 	}
 	for _, f := range trust.Files() {
 		s.Paths = append(s.Paths, f.Path)

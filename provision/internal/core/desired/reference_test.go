@@ -12,6 +12,7 @@ import (
 
 	"github.com/droverctl/drover/inventory/guidetest"
 	"github.com/droverctl/drover/manifests"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/core/versions"
 	"github.com/droverctl/drover/provision/internal/etcd/snapshot"
@@ -62,6 +63,7 @@ var notes = []struct{ path, on, help string }{
 	{puppet.NotePath, "all", "that drover has disabled the host's Puppet agent; it is there while a run is at work"},
 	{lock.Dir, "masters", "the run that holds the cluster's lock; `drover lock show` shows it"},
 	{history.Dir, "masters", "the runs that changed the cluster; `drover history` lists them"},
+	{lbconfig.LoginPath("*"), "masters", "the user and password of a services block, for root alone"},
 	{snapshot.Dir, "masters", "snapshots of etcd; a reset keeps them"},
 	{snapshot.BeforeUpgradeDir, "masters", "the snapshot from before the last upgrade"},
 	{snapshot.DroppedDir, "masters", "data that a recovery has dropped"},

@@ -77,9 +77,12 @@ func Read(ctx context.Context, masters cluster.Masters, d lbconfig.Device, uid s
 
 // with calls do with a balancer for a device, and logs out afterwards.
 func with(ctx context.Context, masters cluster.Masters, d lbconfig.Device, uid string, do func(*ltm.Balancer) error) error {
+	if d.Login().Password == "" { // attempts would lock the user out
+		return diag.FixInline.Wrap(fmt.Errorf("%s: its password is not known", d.Name), "put its services block back into the inventory")
+	}
 	var units []*icontrol.Client
-	for _, u := range d.Units {
-		client, err := icontrol.New(icontrol.Config{URL: u.URL, User: u.User, Password: u.Password, CA: u.CA, Dial: through(masters), Factor: wait.FactorOf(ctx)})
+	for _, config := range Units(ctx, masters, d) {
+		client, err := icontrol.New(config)
 		if err != nil {
 			return fmt.Errorf("%s: %w", d.Name, err)
 		}
@@ -87,9 +90,17 @@ func with(ctx context.Context, masters cluster.Masters, d lbconfig.Device, uid s
 		units = append(units, client)
 	}
 	if err := do(ltm.New(units, d.Partition, uid, ltm.Options{})); err != nil {
-		return diag.FixInline.Wrap(fmt.Errorf("%s: %w", d.Name, err), fixOf(err, d))
+		return diag.FixInline.Wrap(fmt.Errorf("%s: %w", d.Name, err), FixOf(err, d))
 	}
 	return nil
+}
+
+// Units says how the units of a device are reached from the masters.
+func Units(ctx context.Context, masters cluster.Masters, d lbconfig.Device) (all []icontrol.Config) {
+	for _, u := range d.Units {
+		all = append(all, icontrol.Config{URL: u.URL, User: u.User, Password: u.Password, CA: u.CA, Dial: through(masters), Factor: wait.FactorOf(ctx)})
+	}
+	return all
 }
 
 // through returns a dialer that connects from the first master that can.
@@ -109,9 +120,11 @@ func through(masters cluster.Masters) func(ctx context.Context, network, address
 	}
 }
 
-// fixOf says what to do about an error of a device.
-func fixOf(err error, d lbconfig.Device) string {
+// FixOf says what to do about an error of a device.
+func FixOf(err error, d lbconfig.Device) string {
 	switch {
+	case icontrol.Says(err, "Password expired"):
+		return "log in as that user once, in the browser or over SSH, and set the password: that of a new user has expired"
 	case errors.Is(err, icontrol.ErrLogin):
 		return "correct user and password in its services block"
 	case errors.Is(err, icontrol.ErrUntrusted):

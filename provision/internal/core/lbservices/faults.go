@@ -18,14 +18,13 @@ const patience = 20 * time.Second
 // namedServices is how many Services with the same fault are named.
 const namedServices = 3
 
-// Faults returns what keeps Services from being served, each with a fix. Services with the same fault share a line.
+// Faults returns what keeps Services from being served, each with a fix.
 func (f Found) Faults(c *inventory.Cluster, now time.Time) (faults []string) {
 	for _, name := range f.Omitted {
 		faults = append(faults, diag.FixInline.Join(fmt.Sprintf("%s: the controller goes on serving Services on it, but the inventory has no services block for it", name),
 			"put the block back, or take the BIG-IP out as `drover help services` shows"))
 	}
-	var order []string
-	services, devices := map[string][]string{}, Devices(c)
+	devices := Devices(c)
 	for _, d := range devices {
 		if why, is := f.Unusable[d.Name]; is {
 			faults = append(faults, diag.FixInline.Join(fmt.Sprintf("%s: the controller cannot use it, so its pools do not follow the pods: %s", d.Name, why),
@@ -36,8 +35,36 @@ func (f Found) Faults(c *inventory.Cluster, now time.Time) (faults []string) {
 				"see to this: "+why))
 		}
 	}
+	return append(faults, f.lines(func(s Service) string { return s.fault(devices, now) })...)
+}
+
+// Unserved names the Services whose ready pods get no clients, with the likely cause.
+func (f Found) Unserved() []string {
+	return f.lines(func(s Service) string {
+		if s.trouble.Reason == lbconfig.ReasonRefused || s.trouble.Reason == "NoAddress" || !s.Deleted.IsZero() {
+			return ""
+		}
+		return s.trouble.Message
+	})
+}
+
+// Warnings names the Services that ask for what they cannot have, or keep what the inventory does not allow. That is no
+// fault of the cluster, and `drover apply` does not end it.
+func (f Found) Warnings() []string {
+	return append(f.lines(func(s Service) string { return s.kept.Message }), f.lines(func(s Service) string {
+		if s.trouble.Reason != lbconfig.ReasonRefused {
+			return ""
+		}
+		return s.trouble.Message
+	})...)
+}
+
+// lines returns what is said of the Services. Those with the same text share a line.
+func (f Found) lines(say func(Service) string) (lines []string) {
+	var order []string
+	services := map[string][]string{}
 	for _, s := range f.Services {
-		text := s.fault(devices, now)
+		text := say(s)
 		if text == "" {
 			continue
 		}
@@ -47,9 +74,9 @@ func (f Found) Faults(c *inventory.Cluster, now time.Time) (faults []string) {
 		services[text] = append(services[text], s.Key.String())
 	}
 	for _, text := range order {
-		faults = append(faults, fmt.Sprintf("Service %s: %s", listing.Short(services[text], namedServices), text))
+		lines = append(lines, fmt.Sprintf("Service %s: %s", listing.Short(services[text], namedServices), text))
 	}
-	return faults
+	return lines
 }
 
 // fault says what is wrong with a Service, or returns "".
@@ -64,7 +91,7 @@ func (s Service) fault(devices []lbconfig.Device, now time.Time) string {
 	switch {
 	case !s.Deleted.IsZero() && now.Sub(s.Deleted) >= patience && slices.Contains(s.finalizers, lbconfig.Finalizer):
 		what = "it is deleted, and waits for its objects to be removed from the BIG-IPs"
-	case s.Deleted.IsZero() && now.Sub(s.Created) >= patience && len(lacking) > 0:
+	case s.Deleted.IsZero() && now.Sub(s.Created) >= patience && len(lacking) > 0 && (s.trouble.Reason == "" || s.trouble.Reason == "NoAddress"):
 		what = "it has no address on " + strings.Join(lacking, ", ")
 	default:
 		return ""

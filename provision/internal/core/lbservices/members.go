@@ -2,14 +2,17 @@ package lbservices
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 	"github.com/droverctl/drover/provision/internal/bigip/ltm"
+	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
 	"github.com/droverctl/drover/provision/listing"
@@ -31,8 +34,8 @@ func HasSettings(ctx context.Context, api *kube.Client) (bool, error) {
 }
 
 // MembersOn asks the API which members are on a node for which kube.Client.DrainMembers was called. The BIG-IPs to
-// check are those of the controller's settings, which may be more or fewer than the inventory has.
-func MembersOn(ctx context.Context, api *kube.Client, node string) (m Members, err error) {
+// check are those of the controller's settings, which may be more or fewer than the inventory's, known, has.
+func MembersOn(ctx context.Context, api *kube.Client, node string, known []lbconfig.Device) (m Members, err error) {
 	m = Members{node: node, nodeOf: map[netip.Addr]string{}}
 	if m.settings, err = liveSettings(ctx, api); err != nil {
 		return m, err
@@ -41,6 +44,11 @@ func MembersOn(ctx context.Context, api *kube.Client, node string) (m Members, e
 		served, err := listServices(ctx, api, lbconfig.Config{})
 		m.unattended = len(served)
 		return m, err
+	}
+	for i, d := range m.settings.Devices {
+		if j := slices.IndexFunc(known, func(k lbconfig.Device) bool { return same(d, k) }); j >= 0 && d.Login().Password == "" {
+			m.settings.Devices[i] = d.With(known[j].Login())
+		}
 	}
 	nodes, err := api.NodeStates(ctx)
 	if err != nil {
@@ -62,6 +70,23 @@ func MembersOn(ctx context.Context, api *kube.Client, node string) (m Members, e
 		}
 	}
 	return m, nil
+}
+
+// FetchLogins gets from the masters the logins of the BIG-IPs that the inventory omits.
+func (m Members) FetchLogins(ctx context.Context, w resource.Env) {
+	for i, d := range m.settings.Devices {
+		for _, master := range w.Cluster.Masters {
+			if m.settings.Devices[i].Login().Password != "" {
+				break
+			}
+			var login lbconfig.Login
+			if h, err := w.Secrets(ctx, master.Name); err == nil { // Drained says what is lacking
+				res, _ := h.Probe(ctx, host.Cmd{Argv: []string{"cat", lbconfig.LoginPath(d.Name)}})
+				_ = json.Unmarshal(res.Stdout, &login)
+			}
+			m.settings.Devices[i] = d.With(login)
+		}
+	}
 }
 
 // Drained reads all BIG-IPs. It returns an error if one cannot be read, or sends new connections to the node although

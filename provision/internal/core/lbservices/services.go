@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -18,6 +21,7 @@ import (
 	"github.com/droverctl/drover/provision/internal/bigip/ltm"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // Service is a Service that the controller is to serve, as the API has it.
@@ -30,6 +34,8 @@ type Service struct {
 	uid        types.UID
 	finalizers []string
 	warning    string // see lastWarnings
+	// trouble and kept are its conditions lbconfig.ConditionTrouble and lbconfig.ConditionKept, or zero.
+	trouble, kept metav1.Condition
 }
 
 // AddressOn returns the Service's address from the ranges of a device, or the zero value.
@@ -58,6 +64,14 @@ func listServices(ctx context.Context, api *kube.Client, settings lbconfig.Confi
 		service := Service{Key: ltm.Key{Namespace: s.Namespace, Name: s.Name}, Created: s.CreationTimestamp.Time, uid: s.UID, finalizers: s.Finalizers}
 		if s.DeletionTimestamp != nil {
 			service.Deleted = s.DeletionTimestamp.Time
+		}
+		for _, c := range s.Status.Conditions {
+			switch c.Message = oneLine(c.Message); c.Type {
+			case lbconfig.ConditionTrouble:
+				service.trouble = c
+			case lbconfig.ConditionKept:
+				service.kept = c
+			}
 		}
 		for _, ingress := range s.Status.LoadBalancer.Ingress {
 			if address, err := netip.ParseAddr(ingress.IP); err == nil {
@@ -104,15 +118,15 @@ func Find(ctx context.Context, access *cluster.Client, c *inventory.Cluster) Fou
 	if f.Services, err = listServices(ctx, api, lbconfig.Config{Default: c.ServingBigIPs()[0].Services.DefaultClass, Devices: Devices(c)}); err != nil {
 		return Found{Err: err}
 	}
-	events, err := api.EventsBy(ctx, manifests.ControllerName, "Service")
+	events, err := api.EventsBy(ctx, metav1.NamespaceAll, manifests.ControllerName, "Service")
 	if err != nil {
 		return Found{Err: err}
 	}
 	warnings := lastWarnings(events)
 	for i, s := range f.Services {
-		f.Services[i].warning = warnings[s.uid]
+		f.Services[i].warning = warnings[object{s.Key.Namespace, s.uid}]
 	}
-	if events, err = api.EventsBy(ctx, manifests.ControllerName, "Secret"); err != nil {
+	if events, err = api.EventsBy(ctx, metav1.NamespaceSystem, manifests.ControllerName, "Secret"); err != nil {
 		return Found{Err: err}
 	}
 	f.Unusable = unusable(events)
@@ -134,13 +148,24 @@ func unusable(events []corev1.Event) map[string]string {
 	return why
 }
 
+// object is what an Event is about. A namespace can forge Events only about its own objects.
+type object struct {
+	namespace string
+	uid       types.UID
+}
+
+// oneLine makes a text that a team may have written fit for a line of output.
+func oneLine(text string) string {
+	return listing.Cut(strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " "), 800)
+}
+
 // lastWarnings returns for each object the newest warning that can explain why it has no address, or does not go.
 // events are in order of time.
-func lastWarnings(events []corev1.Event) map[types.UID]string {
-	last := map[types.UID]string{}
+func lastWarnings(events []corev1.Event) map[object]string {
+	last := map[object]string{}
 	for _, e := range events {
 		if slices.Contains([]string{"NoAddress", "NotInStep", "NotRemoved", "UnsupportedPort"}, e.Reason) {
-			last[e.InvolvedObject.UID] = e.Message
+			last[object{e.Namespace, e.InvolvedObject.UID}] = oneLine(e.Message)
 		}
 	}
 	return last

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
@@ -93,7 +94,7 @@ func TestRemovalIsFinished(t *testing.T) {
 	expect("1 unused node")
 	var note string
 	err = step.Perform(t.Context(), resource.Env{Cluster: access, Note: func(text string) { note = text }}, plan.Change{})
-	if err != nil || !strings.Contains(note, "save it on the BIG-IP") {
+	if err != nil || !strings.Contains(note, "cannot save") {
 		t.Errorf("got %v and the note %q", err, note)
 	}
 	expect("none, but that may not be saved")
@@ -117,15 +118,17 @@ func TestFaults(t *testing.T) {
 		found Found
 		want  string
 	}{
-		"served":       {one(Service{Created: old, Addresses: has}), ""},
-		"new":          {one(Service{Created: now}), ""},
-		"no address":   {one(Service{Created: old, warning: "all are taken"}), "Service shop/web: it has no address on a; fix: see to the controller's last warning: all are taken"},
-		"held by us":   {one(Service{Created: old, Deleted: old, finalizers: []string{lbconfig.Finalizer}}), "Service shop/web: it is deleted"},
-		"held by them": {one(Service{Created: old, Deleted: old, finalizers: []string{"example.net/x"}}), ""},
-		"omitted":      {Found{Omitted: []string{"b"}}, "b: the controller goes on"},
-		"unusable":     {Found{Unusable: unusable([]corev1.Event{good, bad, event(corev1.EventTypeNormal, "b")})}, "a: the controller cannot use it"},
-		"not synced":   {Found{Unusable: unusable([]corev1.Event{event(corev1.EventTypeWarning, "a"+lbconfig.SyncSuffix), good})}, "a: its standby unit lacks"},
-		"usable again": {Found{Unusable: unusable([]corev1.Event{bad, good})}, ""},
+		"served":           {one(Service{Created: old, Addresses: has}), ""},
+		"new":              {one(Service{Created: now}), ""},
+		"no address":       {one(Service{Created: old, warning: "all are taken"}), "Service shop/web: it has no address on a; fix: see to the controller's last warning: all are taken"},
+		"its own mistake":  {one(Service{Created: old, trouble: metav1.Condition{Reason: lbconfig.ReasonRefused}}), ""},
+		"and a second one": {one(Service{Created: old, trouble: metav1.Condition{Reason: "NoMemberUp"}}), ""},
+		"held by us":       {one(Service{Created: old, Deleted: old, finalizers: []string{lbconfig.Finalizer}}), "Service shop/web: it is deleted"},
+		"held by them":     {one(Service{Created: old, Deleted: old, finalizers: []string{"example.net/x"}}), ""},
+		"omitted":          {Found{Omitted: []string{"b"}}, "b: the controller goes on"},
+		"unusable":         {Found{Unusable: unusable([]corev1.Event{good, bad, event(corev1.EventTypeNormal, "b")})}, "a: the controller cannot use it"},
+		"not synced":       {Found{Unusable: unusable([]corev1.Event{event(corev1.EventTypeWarning, "a"+lbconfig.SyncSuffix), good})}, "a: its standby unit lacks"},
+		"usable again":     {Found{Unusable: unusable([]corev1.Event{bad, good})}, ""},
 	} {
 		got := strings.Join(test.found.Faults(c, now), "\n")
 		if !strings.HasPrefix(got, test.want) || (got == "") != (test.want == "") {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -26,7 +25,7 @@ func Devices(c *inventory.Cluster) []lbconfig.Device {
 	var devices []lbconfig.Device
 	for _, f5 := range c.ServingBigIPs() {
 		s := f5.Services
-		d := lbconfig.Device{Name: f5.Name, Partition: s.Partition}
+		d := lbconfig.Device{Name: f5.Name, Partition: s.Partition, MaxVirtuals: s.MaxVirtualServers, KeepSource: s.KeepClientAddresses}
 		for _, url := range s.URLs {
 			unit := lbconfig.Unit{Name: f5.Name, URL: url, CA: s.CA, User: s.User, Password: s.Password.Reveal()}
 			if len(s.URLs) > 1 {
@@ -34,12 +33,49 @@ func Devices(c *inventory.Cluster) []lbconfig.Device {
 			}
 			d.Units = append(d.Units, unit)
 		}
+		shared := 0
 		for _, r := range s.Addresses {
-			d.Ranges = append(d.Ranges, lbconfig.Range(r))
+			d.Ranges, shared = append(d.Ranges, lbconfig.Range(r)), shared+r.Size()
 		}
+		for _, n := range c.Namespaces {
+			for _, r := range n.Addresses {
+				if d.Contains(r.First) {
+					shared -= r.Size()
+				}
+			}
+		}
+		d.MaxAddresses = max((shared+1)/2, 1)
 		devices = append(devices, d)
 	}
 	return devices
+}
+
+// settingsOf returns the settings of the loop without the cluster's ID and the devices.
+func settingsOf(c *inventory.Cluster) lbconfig.Config {
+	first := c.ServingBigIPs()[0].Services
+	config := lbconfig.Config{
+		Default: first.DefaultClass, Members: lbconfig.Members(first.Members), PodCIDR: c.PodCIDR,
+		Usual: namespaceOf(inventory.UsualNamespace()), Namespaces: map[string]lbconfig.Namespace{},
+	}
+	for _, n := range c.Namespaces {
+		config.Namespaces[n.Name] = namespaceOf(n)
+	}
+	for _, h := range c.Hosts() { // a /24 also has the hosts that join later, and most of their neighbors
+		config.Near = append(config.Near, netip.PrefixFrom(h.Address, 24).Masked())
+	}
+	slices.SortFunc(config.Near, netip.Prefix.Compare)
+	config.Near = append(slices.Compact(config.Near), c.PodCIDR)
+	return config
+}
+
+func namespaceOf(n inventory.Namespace) lbconfig.Namespace {
+	out := lbconfig.Namespace{
+		MemberNetworks: n.MemberNetworks, MaxAddresses: n.MaxAddresses, MaxVirtuals: n.MaxVirtualServers, MaxEachService: n.MaxVirtualServersPerService,
+	}
+	for _, r := range n.Addresses {
+		out.Ranges = append(out.Ranges, lbconfig.Range(r))
+	}
+	return out
 }
 
 func secretRef() kube.Ref {
@@ -51,12 +87,15 @@ func secretRef() kube.Ref {
 //
 // A BIG-IP that the Secret has and the inventory omits stays in it, so that a missing file cuts off no client.
 // Settings that the controller could not work with are not written.
-func Settings(c *inventory.Cluster, uid func() string, needs []plan.ID) resource.Object {
-	first, devices := c.ServingBigIPs()[0].Services, Devices(c)
+//
+// It has no passwords, unless an earlier drover has put them there. Those stay until handedOver says that needs has
+// the Logins and the controllers of all masters.
+func Settings(c *inventory.Cluster, uid func() string, needs []plan.ID, handedOver bool) resource.Object {
+	first, devices, settings := c.ServingBigIPs()[0].Services, Devices(c), settingsOf(c)
 	secret := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "Secret", "type": "Opaque"}}
 	secret.SetNamespace(secretRef().Namespace)
 	secret.SetName(secretRef().Name)
-	secret.SetAnnotations(summary(first, devices))
+	secret.SetAnnotations(summary(settings, devices))
 	kube.Own(secret)
 	return resource.Object{
 		Object: secret, Needs: needs, At: first.Where.Block.Ptr(),
@@ -65,10 +104,15 @@ func Settings(c *inventory.Cluster, uid func() string, needs []plan.ID) resource
 			if err != nil && !errors.As(err, new(unreadableError)) { // checkChanges decides whether it may be replaced
 				return nil, err
 			}
-			text, err := lbconfig.Config{
-				ClusterID: uid(), Default: first.DefaultClass, Members: lbconfig.Members(first.Members),
-				Devices: slices.Concat(devices, omitted(live.Devices, devices)),
-			}.Marshal()
+			config := settings
+			for _, d := range devices {
+				if handedOver || !slices.ContainsFunc(live.Devices, func(before lbconfig.Device) bool { return before.Login().Password != "" }) {
+					d = d.With(lbconfig.Login{User: d.Login().User})
+				}
+				config.Devices = append(config.Devices, d)
+			}
+			config.ClusterID, config.Devices = uid(), append(config.Devices, omitted(live.Devices, devices)...)
+			text, err := config.Marshal()
 			obj = obj.DeepCopy()
 			obj.Object["data"] = map[string]any{lbconfig.SecretKey: base64.StdEncoding.EncodeToString(text)}
 			return obj, err
@@ -79,10 +123,20 @@ func Settings(c *inventory.Cluster, uid func() string, needs []plan.ID) resource
 
 // summary returns annotations with the settings that are not secret. By them a plan names the BIG-IP whose settings
 // change, and a saved plan is found to be outdated.
-func summary(first *inventory.Services, devices []lbconfig.Device) map[string]string {
-	all := map[string]string{"drover.io/services": fmt.Sprintf("members %s, default class %t", first.Members, first.DefaultClass)}
+func summary(settings lbconfig.Config, devices []lbconfig.Device) map[string]string {
+	all := map[string]string{"drover.io/services": fmt.Sprintf("members %s, default class %t", settings.Members, settings.Default)}
+	for name, n := range settings.Namespaces {
+		text := fmt.Sprintf("addresses %v, member networks %v, %d virtual servers, %d a Service", n.Ranges, n.MemberNetworks, n.MaxVirtuals, n.MaxEachService)
+		if n.MaxAddresses != nil {
+			text += fmt.Sprintf(", %d more addresses", *n.MaxAddresses)
+		}
+		all["namespace.drover.io/"+name] = text
+	}
 	for _, d := range devices {
-		text := fmt.Sprintf("partition %s, addresses %v", d.Partition, d.Ranges)
+		text := fmt.Sprintf("partition %s, addresses %v, %d virtual servers", d.Partition, d.Ranges, d.MaxVirtuals)
+		if d.KeepSource != nil {
+			text += fmt.Sprintf(", keeps client addresses %v", d.KeepSource)
+		}
 		for _, u := range d.Units {
 			text += fmt.Sprintf(", %s at %s", u.User, u.URL)
 		}
@@ -166,7 +220,10 @@ func checkChanges(ctx context.Context, w resource.Env, devices []lbconfig.Device
 		return err
 	}
 	for _, d := range devices {
-		if slices.ContainsFunc(live.Devices, func(before lbconfig.Device) bool { return reflect.DeepEqual(before, d) }) {
+		if slices.ContainsFunc(live.Devices, func(before lbconfig.Device) bool {
+			return before.Partition == d.Partition && slices.Equal(before.Ranges, d.Ranges) &&
+				before.Login().User == d.Login().User && slices.Equal(before.With(d.Login()).Units, d.Units) // Logins tries a new password
+		}) {
 			continue
 		}
 		if _, err := Read(ctx, w.Cluster.Masters, d, uid); err != nil {

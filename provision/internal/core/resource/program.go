@@ -35,6 +35,9 @@ func (b Binary) version() string {
 	return b.Version
 }
 
+// HasVersion reports whether the binary was built with one. If not, it replaces no installed program.
+func (b Binary) HasVersion() bool { return b.NewerThan(oldest) }
+
 // NewerThan reports whether the binary is newer than an installed version. Any binary is newer than "".
 func (b Binary) NewerThan(installed string) bool { return semver.Compare(b.version(), installed) > 0 }
 

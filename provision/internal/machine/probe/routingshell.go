@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 )
 
@@ -23,6 +24,10 @@ func RoutingShell(ctx context.Context, h host.Reader) (Snapshot, error) {
 		res, err := h.Probe(ctx, host.Cmd{Argv: []string{"imish", "-r", "0", "-e", show}}) // -r 0: route domain 0
 		if err != nil {
 			return s, err
+		}
+		if strings.Contains(string(res.Stderr)+string(res.Stdout), "Dynamic routing is not enabled") {
+			return s, diag.FixInline.Wrap(fmt.Errorf("%s: imish says that dynamic routing is not enabled", h.Name()),
+				"with a licence for routing, run `tmsh modify net route-domain 0 routing-protocol add { BGP }` on each unit: it is not synced")
 		}
 		if res.Exit != 0 {
 			return s, fmt.Errorf("%s: imish %q: exit code %d: %s", h.Name(), show, res.Exit, strings.TrimSpace(string(res.Stderr)+string(res.Stdout)))

@@ -173,3 +173,20 @@ func TestMainArguments(t *testing.T) {
 		t.Errorf("an empty script: status %d\n%s", status, &stderr)
 	}
 }
+
+func TestANeighborKeepsItsCopyOfTheGroupsPassword(t *testing.T) {
+	const member = "router bgp 64512\n neighbor g peer-group\n neighbor g password first\n neighbor 10.0.0.1 peer-group g\nexit\n!\n"
+	for entered, keeps := range map[string]bool{"neighbor g password second": true, "no neighbor g password\nneighbor g password second": false} {
+		f := &fakeFRR{running: member}
+		call(t, f, "enable\nconfigure terminal\nrouter bgp 64512\n"+entered+"\n", false)
+		if len(f.applied) != 1 || strings.Contains(f.applied[0], "neighbor 10.0.0.1 password first") != keeps {
+			t.Errorf("%q gives FRR %q", entered, f.applied)
+		}
+	}
+}
+
+func TestFourByteASNumbersResetAllSessions(t *testing.T) {
+	if _, _, stderr := call(t, &fakeFRR{running: runningBGP}, "enable\nconfigure terminal\nbgp extended-asn-cap\n", false); !strings.Contains(stderr, "unexpected clear ip bgp *") {
+		t.Errorf("FRR was not told to: %s", stderr)
+	}
+}

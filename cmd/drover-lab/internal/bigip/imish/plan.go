@@ -25,15 +25,17 @@ const (
 // reader turns lines into steps, and tracks the mode. At the first configuration line it reads FRR's running
 // configuration, because the validity of a line can depend on it.
 type reader struct {
-	frr    FRR
-	mode   mode
-	parser *zebos.Parser // nil before the first configuration line
-	left   bool          // an exit command has ended the session
+	frr       FRR
+	mode      mode
+	parser    *zebos.Parser // nil before the first configuration line
+	passwords passwords
+	left      bool // an exit command has ended the session
 }
 
 // step is either configuration to apply or a command to run.
 type step struct {
 	config  []zebos.Statement
+	resets  bool // config ends all BGP sessions
 	command *zebos.Command
 	filter  filter // for the command's output, as in "| include"; may be nil
 }
@@ -63,14 +65,23 @@ func (r *reader) configure(ctx context.Context, n int, line string) (step, error
 		if err != nil {
 			return step{}, err
 		}
-		r.parser = zebos.NewParser(zebos.ParseRunning(text).State)
+		running := zebos.ParseRunning(text)
+		r.parser, r.passwords = zebos.NewParser(running.State), newPasswords(running.BGP())
 	}
 	if rest, ok := strings.CutPrefix(strings.TrimSpace(line), "do "); ok {
 		return r.exec(n, rest)
 	}
+	before := r.parser.State
 	s, err := r.parser.Parse(n, line)
 	if err == nil {
-		return step{config: []zebos.Statement{s}}, nil
+		out := step{resets: before.AS != 0 && before.ExtendedASN != r.parser.State.ExtendedASN} // as in IP Infusion's bgpd of 2013
+		for _, implied := range r.passwords.before(line) {
+			if first, err := r.parser.Parse(n, implied); err == nil {
+				out.config = append(out.config, first)
+			}
+		}
+		out.config = append(out.config, s)
+		return out, nil
 	}
 	// A line that is not configuration may be one of the few commands that ZebOS accepts in every
 	// mode.
@@ -136,7 +147,7 @@ func (r *reader) plan(ctx context.Context, lines []string) ([]step, error) {
 		}
 		// Merge consecutive configuration lines into one step, so that FRR gets them as one script.
 		if last := len(steps) - 1; s.config != nil && last >= 0 && steps[last].command == nil {
-			steps[last].config = append(steps[last].config, s.config...)
+			steps[last].config, steps[last].resets = append(steps[last].config, s.config...), steps[last].resets || s.resets
 		} else if s.config != nil || s.command != nil {
 			steps = append(steps, s)
 		}

@@ -18,7 +18,11 @@ type runner struct {
 // step executes one command or one batch of configuration lines. It returns false if FRR rejected a line.
 func (r runner) step(ctx context.Context, s step) (bool, error) {
 	if s.command == nil {
-		return r.apply(ctx, s.config)
+		ok, err := r.apply(ctx, s.config)
+		if err == nil && s.resets {
+			_, err = r.frr.Show(ctx, "clear ip bgp *")
+		}
+		return ok, err
 	}
 	text, err := r.answer(ctx, *s.command)
 	if err != nil {

@@ -46,7 +46,7 @@ func (d Drain) membersState(ctx context.Context, access *cluster.Client, node ku
 	if err != nil {
 		return "", err
 	}
-	members, err := lbservices.MembersOn(ctx, api, node.Name)
+	members, err := lbservices.MembersOn(ctx, api, node.Name, d.Balanced)
 	if err != nil {
 		return "", err
 	}
@@ -63,7 +63,7 @@ func (d Drain) drainMembers(ctx context.Context, w resource.Env, node string) er
 	if err != nil {
 		return err
 	}
-	if !d.Balanced { // the controller goes on after the last services block was removed
+	if len(d.Balanced) == 0 { // the controller goes on after the last services block was removed
 		if goesOn, err := lbservices.HasSettings(ctx, api); !goesOn {
 			return err
 		}
@@ -79,10 +79,11 @@ func (d Drain) drainMembers(ctx context.Context, w resource.Env, node string) er
 				return err
 			}
 			if members == nil {
-				found, err := lbservices.MembersOn(ctx, api, node)
+				found, err := lbservices.MembersOn(ctx, api, node, d.Balanced)
 				if err != nil {
 					return err
 				}
+				found.FetchLogins(ctx, w)
 				members = &found
 			}
 			err = members.Drained(ctx, w.Cluster.Masters)

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/droverctl/drover/inventory/diag"
+	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
 	"github.com/droverctl/drover/provision/internal/kubernetes/kube"
@@ -36,9 +37,10 @@ type Drain struct {
 	IfStuck IfStuck
 	// Settle waits until the evicted pods are ready elsewhere before the next node is drained.
 	Settle bool
-	// Balanced means that BIG-IPs serve Services: the node's members there are drained before its pods are evicted.
+	// Balanced has the BIG-IPs that serve Services: the node's members there are drained before its pods are evicted.
 	// The operation sets it. With SkipBigIPWait, the eviction does not wait for that.
-	Balanced, SkipBigIPWait bool
+	Balanced      []lbconfig.Device
+	SkipBigIPWait bool
 }
 
 // Check returns the reasons not to drain the nodes that are already known before the drain starts. Each names the flag
@@ -164,7 +166,7 @@ func drainID(node string) plan.ID { return id("drain", node) }
 // heartbeats and the check lives finds nothing running on its machine.
 func Drained(node string, lives LivenessCheck, d Drain, needs ...plan.ID) resource.Step {
 	want := plan.State{"pods": "none"}
-	if d.Balanced {
+	if len(d.Balanced) > 0 {
 		want[membersKey] = membersDrained
 	}
 	return resource.Step{
@@ -184,7 +186,7 @@ func Drained(node string, lives LivenessCheck, d Drain, needs ...plan.ID) resour
 				return nil, err
 			}
 			have := drainState(pods, state)
-			if d.Balanced {
+			if len(d.Balanced) > 0 {
 				have[membersKey], err = d.membersState(ctx, seen.Cluster, state, len(pods) > 0)
 			}
 			return have, err

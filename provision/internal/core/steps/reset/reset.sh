@@ -50,6 +50,7 @@ data() {
       /run/containerd/io.containerd.* /run/nri/nri.sock /run/containerd/containerd.sock* /run/containerd/runc /run/containerd/s /run/containerd/fifo
   fi
   if has etcd.service || [ -e /etc/drover/etcd-join.env ]; then there /var/lib/etcd/member /var/lib/etcd/before-recovery-*/keys*; fi
+  if [ -e "$note" ]; then there /var/lib/drover/bigip-*.login; fi
   if [ -n "$with_backups" ]; then backups; fi
 }
 
