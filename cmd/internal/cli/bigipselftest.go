@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -35,14 +34,14 @@ Exit code 0: drover can work with it; 2: a step deviates or is denied.`,
 				return err
 			}
 			if o.BigIP = given[0]; !slices.Contains(pickBigIPs(cluster), o.BigIP) {
-				return usageError(fmt.Sprintf("the inventory has no bigip %q; it has: %s", o.BigIP, strings.Join(pickBigIPs(cluster), ", ")))
+				return usageError("the inventory has no bigip %q; it has: %s", o.BigIP, strings.Join(pickBigIPs(cluster), ", "))
 			}
 			var report selfcheck.Report
 			o.Step, o.Done = a.view.SelftestStep, func(r selfcheck.Report) { report = r }
 			if c.Flags().Changed("record") {
 				file, why := os.OpenFile(record, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 				if why != nil {
-					return usageError(fmt.Sprintf("--record needs the name of a new file: %v", why))
+					return usageError("--record needs the name of a new file: %v", why)
 				}
 				defer func() { err = keep(file, report.Record, err) }()
 			}
