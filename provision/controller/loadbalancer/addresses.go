@@ -69,7 +69,7 @@ func checkAsked(c lbconfig.Config, s *corev1.Service) error {
 	for _, text := range asked(s) {
 		i := slices.IndexFunc(c.Devices, func(d lbconfig.Device) bool { return firstIn(d, []string{text}).IsValid() })
 		if i < 0 {
-			return refuse("it asks for %.60q, which is in no BIG-IP's addresses", text)
+			return refuse("it asks for %.60q, which is in no BIG-IP's addresses. Ask for another, or for none", text)
 		}
 		if first := firstIn(c.Devices[i], asked(s)); first != firstIn(c.Devices[i], []string{text}) {
 			return refuse("it asks for %s and %s, and can have one address of %s", first, text, c.Devices[i].Name)
@@ -173,9 +173,9 @@ func (b *book) claim(s *corev1.Service, onDevice netip.Addr) (netip.Addr, error)
 	}
 	problem := checkAsked(b.config, s)
 	if wish := firstIn(b.device, asked(s)); problem == nil && wish.IsValid() && wish != current {
-		why := b.obstacle(wish, s)
-		if why == "" {
-			why = b.overLimit(key.Namespace, wish)
+		why := b.overLimit(key.Namespace, wish)
+		if obstacle := b.obstacle(wish, s); obstacle != "" {
+			why = obstacle + ". Ask for another, or for none"
 		}
 		if why == "" || slices.Contains(b.holders[wish], key) && !b.taken[wish] {
 			return b.hold(wish, key), nil
@@ -206,21 +206,30 @@ func (b *book) hadOne(key ltm.Key) bool {
 
 // obstacle says what keeps a Service from having an address, whatever the limits, or returns "".
 func (b *book) obstacle(a netip.Addr, s *corev1.Service) string {
+	if why := b.reserved(a, s.Namespace); why != "" {
+		return why
+	}
+	inUse := func(by ltm.Key) string {
+		if by.Namespace != s.Namespace {
+			return "in use by another namespace"
+		}
+		return "in use by the Service " + by.String()
+	}
 	for _, holder := range b.holders[a] {
 		other, _ := lookUp[*corev1.Service](b.services, holder.String())
 		if holder != keyOf(s) && (holder.Namespace != s.Namespace || other == nil || clash(s, other)) {
-			return "in use by the Service " + holder.String()
+			return inUse(holder)
 		}
 	}
 	for _, other := range indexed[*corev1.Service](b.services, byAddress, a.String()) {
 		if !b.config.Owns(other) && !hasFinalizer(other) && slices.Contains(slices.Concat(published(other), other.Spec.ExternalIPs), a.String()) {
-			return "in use by the Service " + keyOf(other).String()
+			return inUse(keyOf(other))
 		}
 	}
 	if b.taken[a] || time.Since(b.hidden[a]) < time.Hour {
 		return "in use by others on " + b.device.Name
 	}
-	return b.reserved(a, s.Namespace)
+	return ""
 }
 
 // reserved says why an address is for another namespace, or returns "".

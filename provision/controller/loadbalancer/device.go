@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -259,8 +260,15 @@ func (d *device) conclude(svc *corev1.Service, o outcome) {
 	before := d.outcomes[keyOf(svc)]
 	d.outcomes[keyOf(svc)] = o
 	d.mu.Unlock()
-	d.s.records.Add(keyOf(svc))
+	if d.s.records.Add(keyOf(svc)); o.refused() != before.refused() { // see withdraw
+		d.s.enqueue(keyOf(svc))
+	}
 	if len(o.arrived) > 0 || o.unplaced != before.unplaced {
 		d.s.enqueueGates(svc.Namespace)
 	}
+}
+
+// refused reports whether the Service is not on the device because of what it asks for.
+func (o outcome) refused() bool {
+	return o.unplaced && slices.ContainsFunc(o.notices, func(n notice) bool { return n.shown == refused })
 }

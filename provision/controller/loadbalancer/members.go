@@ -116,6 +116,12 @@ func (b backends) podMembers(p corev1.ServicePort) []ltm.Member {
 	return set.sorted()
 }
 
+// lacks reports whether there are ready pods, and none has a port.
+func (b backends) lacks(p corev1.ServicePort) bool {
+	return slices.ContainsFunc(b.slices, func(s *slice) bool { return slices.ContainsFunc(s.endpoints, func(e endpoint) bool { return e.ready }) }) &&
+		!slices.ContainsFunc(b.slices, func(s *slice) bool { return s.ports[p.Name] != 0 })
+}
+
 // unfit returns the pods of a port that Kubernetes lists as not serving.
 func (b backends) unfit(p corev1.ServicePort) (all []netip.AddrPort) {
 	for _, one := range b.slices {

@@ -196,6 +196,9 @@ func (d *device) serve(ctx context.Context, svc *corev1.Service) (notices []noti
 		d.conclude(svc, outcome{unplaced: true, notices: []notice{n}})
 		return []notice{n}, nil
 	}
+	if len(published(svc)) == 0 && slices.ContainsFunc(d.s.devices, func(other *device) bool { return other != d && other.outcome(svc).refused() }) {
+		return nil, d.withdraw(ctx, svc, want.Address)
+	}
 	if err != nil {
 		notices = append(notices, warning("AddressKept", "the Service keeps %s on %s: %v", want.Address, d.Name, err))
 	}
@@ -203,6 +206,21 @@ func (d *device) serve(ctx context.Context, svc *corev1.Service) (notices []noti
 		notices = append(notices, warning("AboveLimit", "its namespace keeps its addresses on %s, which are above the limit. The inventory needs %s", d.Name, lacks).as(fromEarlier))
 	}
 	return d.write(ctx, svc, want, from, has, notices)
+}
+
+// withdraw takes back a Service that another device has refused. Its status has no address, so its team believes that no
+// client reaches it.
+func (d *device) withdraw(ctx context.Context, svc *corev1.Service, address netip.Addr) error {
+	if err := d.balancer.Remove(ctx, svc.Namespace, svc.Name); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	delete(d.states, keyOf(svc))
+	d.mu.Unlock()
+	d.book.release(keyOf(svc), address)
+	d.quota.note(keyOf(svc), 0)
+	d.conclude(svc, outcome{unplaced: true})
+	return nil
 }
 
 // write brings the device to what is wanted, and concludes.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
@@ -60,6 +61,8 @@ func translate(s *corev1.Service, from backends) (ltm.Service, []notice) {
 			reason = "UnsupportedPort"
 		case from.kind == lbconfig.Nodes && p.NodePort == 0:
 			reason = "NoNodePort"
+		case p.TargetPort.Type == intstr.String && from.lacks(p):
+			reason = "NoTargetPort"
 		case !slices.ContainsFunc(from.podMembers(p), active):
 			reason = "NoReadyPods"
 		case !slices.ContainsFunc(port.Members, active):
@@ -81,6 +84,7 @@ func translate(s *corev1.Service, from backends) (ltm.Service, []notice) {
 	for _, why := range []notice{
 		warning("UnsupportedPort", "only TCP and UDP are balanced").as(refused),
 		warning("NoNodePort", "the members are nodes, and there is no node port. Set allocateLoadBalancerNodePorts to true").as(refused),
+		warning("NoTargetPort", "its pods have no container port with the name in targetPort").as(trouble),
 		warning("NoReadyPods", "no pod is ready. Check the pods, the selector and the targetPort"),
 		warning("NoNodes", "no node that could serve is ready and without the label %s", corev1.LabelNodeExcludeBalancers).as(trouble),
 	} {

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/bigip/lbconfig"
@@ -240,4 +241,22 @@ func TestNodesAreMembersAtTheirRecordedAddresses(t *testing.T) {
 	must(0, recorded.Delete(t.Context(), manifests.AddressesName, metav1.DeleteOptions{}))
 	w.rounds()
 	w.equal("without the record", w.served(0), "192.0.0.1:80>10.9.0.1")
+}
+
+func TestAServiceThatOneDeviceRefusesIsOnNone(t *testing.T) {
+	w := newWorld(t, 2).start()
+	w.exposed("first", "192.0.0.1 192.0.1.1", in("other"))
+	w.expose("web", asking("192.0.0.1"))
+	w.awaitCondition("web", lbconfig.ConditionTrouble, "which is in use by another namespace. Ask for another")
+	w.rounds()
+	w.awaitServed(1, "192.0.1.1:80>")
+	w.patch("web", `{"metadata": {"annotations": null}}`)
+	w.awaitAddresses("web", "192.0.0.2 192.0.1.2")
+}
+
+func TestATargetPortThatNoPodHasIsNamed(t *testing.T) {
+	w := newWorld(t, 1).start()
+	w.endpoints("web", "1")
+	w.expose("web", withPorts("80/TCP"), func(s *corev1.Service) { s.Spec.Ports[0].TargetPort = intstr.FromString("htp") })
+	w.awaitCondition("web", lbconfig.ConditionTrouble, "no container port with the name in targetPort")
 }

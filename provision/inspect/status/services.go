@@ -160,7 +160,7 @@ func (b ServingBigIP) differences(d lbconfig.Device, services []lbservices.Servi
 		}
 		for _, p := range s.Ports {
 			if p.Count(MemberDown) > 0 && p.Count(MemberUp) == 0 {
-				add("see that the pods answer, and by `drover bgp status` that it has routes to them",
+				add("see that the pods listen on the targetPort, and by `drover bgp status` that it has routes to them",
 					"no member of %s is up for the port %d/%s", key, p.Port, p.Protocol)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"regexp"
@@ -21,6 +22,7 @@ type recorder struct {
 	prefix     string // of the names of the test's objects
 	step       string
 	entries    []entry
+	seen       map[string]bool
 	names      []string // of units and device groups
 	knowsNames bool     // all of them
 }
@@ -46,7 +48,10 @@ func (c *recorder) add(x icontrol.Exchange) {
 	if answer, is := e.Answer.(map[string]any); is {
 		c.trim(x.Path, answer)
 	}
-	c.entries = append(c.entries, e)
+	// Most readings repeat an earlier one.
+	if text := fmt.Sprint(e.Request, e.Answer); x.Method != http.MethodGet || !c.seen[text] {
+		c.entries, c.seen[text] = append(c.entries, e), true
+	}
 }
 
 // trim takes out of an answer what is not the test's.

@@ -72,7 +72,7 @@ func (r *run) enter(ctx context.Context, lines ...string) error {
 	}
 	session := bgp.Paste(lines)
 	err = bgp.Enter(ctx, shell, session[:len(session)-1])
-	r.recorder.addShell(strings.Join(scratchLines(lines), "\n"), []string{fmt.Sprint(err)})
+	r.recorder.addShell(strings.Join(scratchLines(lines), "\n"), []string{fmt.Sprintf("refused: %t", err != nil)})
 	return err
 }
 

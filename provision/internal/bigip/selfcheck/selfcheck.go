@@ -109,7 +109,7 @@ func (r *run) id() string { return "selftest-" + r.Cluster }
 // the settings of a unit are malformed.
 func (t Test) Run(ctx context.Context) (Report, error) {
 	r := &run{Test: t, has: map[need]bool{api: len(t.Units) > 0, shell: t.Shell != nil, saveFlag: t.Save, bgpFlag: t.BGP}}
-	r.recorder.prefix = ltm.Prefix(r.id())
+	r.recorder = recorder{prefix: ltm.Prefix(r.id()), seen: map[string]bool{}}
 	for _, config := range t.Units {
 		config.Trace = r.recorder.add
 		client, err := icontrol.New(config)
