@@ -28,17 +28,23 @@ func BenchmarkTakenOut(b *testing.B) {
 	c.login(b)
 	c.Must(b, "bigip", "f5-a", "slow", "40ms")
 	c.Must(b, "bigip", "f5-a", "by-path") // for the former drover
-	container := c.web(b)
-	container["readinessProbe"] = map[string]any{"exec": map[string]any{"command": []string{"test", "!", "-e", "/tmp/unready"}}, "periodSeconds": 1, "failureThreshold": 1}
-	c.kubectlIn(b, list(b, []any{deployment("blue", 3, container), deployment("green", 1, container)}), "apply", "-f", "-")
+	c.kubectlIn(b, list(b, []any{deployment("blue", 3, c.web(b))}), "apply", "-f", "-")
+	// By a gate of its own, green turns unready and goes on answering.
+	c.kubectlIn(b, list(b, []any{map[string]any{
+		"apiVersion": "v1", "kind": "Pod", "metadata": map[string]any{"name": "green", "labels": map[string]string{"app": "green"}},
+		"spec": map[string]any{"containers": []any{c.web(b)}, "readinessGates": []any{map[string]string{"conditionType": "example.com/serves"}}},
+	}}), "apply", "-f", "-")
 	c.kubectlIn(b, service("default", "web", "80/TCP>8080", ""), "apply", "-f", "-")
-	c.kubectl(b, "wait", "deployments", "--all", "--for=condition=Available", "--timeout=90s", "--request-timeout=100s")
 	selects := func(app string) func() {
 		return func() { c.kubectl(b, "set", "selector", "service", "web", "app="+app) }
 	}
-	inGreen := func(command ...string) func() {
-		return func() { c.kubectl(b, append([]string{"exec", "deployment/green", "--"}, command...)...) }
+	serves := func(status string) func() {
+		return func() {
+			c.kubectl(b, "patch", "pod", "green", "--subresource=status", "-p", `{"status": {"conditions": [{"type": "example.com/serves", "status": "`+status+`"}]}}`)
+		}
 	}
+	serves("True")()
+	c.kubectl(b, "wait", "pods", "--all", "--for=condition=Ready", "--timeout=40s", "--request-timeout=50s")
 	medians := map[string]float64{}
 	for _, who := range []string{"former", "drover"} {
 		var times [2][2][]float64
@@ -46,7 +52,7 @@ func BenchmarkTakenOut(b *testing.B) {
 			for i, change := range []struct {
 				app       string
 				do, after func()
-			}{{"blue", selects("green"), func() {}}, {"green", inGreen("touch", "/tmp/unready"), inGreen("rm", "/tmp/unready")}} {
+			}{{"blue", selects("green"), func() {}}, {"green", serves("False"), serves("True")}} {
 				selects(change.app)()
 				for way, took := range c.takenOut(b, change.app, change.do) {
 					times[i][way] = append(times[i][way], took.Seconds())
