@@ -117,6 +117,10 @@ func TestClusterOfAFormerDrover(t *testing.T) {
 	c.login(t)
 	before := c.podRestarts(t)
 	want := map[string]string{"cluster/object:DaemonSet kube-system/calico-node": "update", "cluster/ready:workloads": "update"}
+	for _, kind := range []string{"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"} {
+		want["cluster/object:"+kind+" drover-removed-machines"], want["cluster/object:"+kind+" drover-calico-own-host"] = "update", "create"
+	}
+	want["cluster/object:ClusterRoleBinding drover:hosts"], want["cluster/addresses:hosts"] = "create", "update"
 	for _, h := range c.hosts() {
 		units := []string{"containerd", "kubelet", "kube-proxy", "drover-haproxy"}
 		if h == "kube-master-1" {
