@@ -55,8 +55,16 @@ func TestDisturbedWhileActive(t *testing.T) {
 		c.tells(t, "check", 2, node+": ~ unit:kube-proxy.service: active, but its rules are gone", node+": ~ rules:calico")
 		c.ssh(t, node, "kill -CONT "+felix)
 		c.apply(t)
-		c.ssh(t, node, "nft list chain ip kube-proxy services && iptables -S FORWARD | grep cali-FORWARD && ! grep . /proc/net/ip_tables_names")
+		// Felix looks at legacy iptables when it starts, which leaves an empty table there. It must write no rule.
+		const rules = `nft list chain ip kube-proxy services && iptables -S FORWARD | grep cali-FORWARD &&
+legacy=$(iptables-legacy-save) && ! echo "$legacy" | grep -e ^-A -e cali`
+		c.ssh(t, node, rules)
 		soon(c.clientsReachPods)(t)
+		labkit.Await(t, time.Minute, "Felix to have run for ten seconds", func() error {
+			_, err := c.try(t.Context(), node, "[ $(ps -o etimes= -p "+felix+") -ge 10 ]")
+			return err
+		})
+		c.ssh(t, node, rules)
 	})
 
 	t.Run("drop-ins", func(t *testing.T) {
