@@ -3,6 +3,7 @@ package loadbalancer
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -83,7 +84,10 @@ func TestLimitsOfVirtualServers(t *testing.T) {
 	w.awaitServed(0, strings.TrimSpace(strings.Repeat("192.0.0.1:80>1 ", 4)))
 	w.equal("an earlier client and a new one", w.snat("172.16.3.1")+","+w.snat("1.0.0.1"), "automap,")
 	w.delete("web")
-	w.awaitAddresses("api", "192.0.0.2")
+	w.until("the two that waited, in either order", "[192.0.0.2 192.0.0.3]", func() string {
+		db := must(w.admin.CoreV1().Services("other").Get(t.Context(), "db", metav1.GetOptions{}))
+		return fmt.Sprint(slices.Sorted(slices.Values(append(published(db), published(w.service("api"))...))))
+	})
 }
 
 func TestLargeServicesHoldNoWorkerForLong(t *testing.T) {
