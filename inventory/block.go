@@ -173,7 +173,7 @@ func (b *block) unknownProperty(h *hcl.Diagnostic) bool {
 func (b *block) unknownAttr(name string, at, whole diag.Range) {
 	meant, _ := b.spec.attr(nearest(name, b.spec.attrNames()))
 	b.meant[meant.name] = true
-	if meant.secret {
+	if meant.secret || b.spec.kind == "registry" { // other tools have logins under many names
 		b.d.sources.hide(whole)
 	}
 	p := diag.Problem{

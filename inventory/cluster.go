@@ -26,6 +26,9 @@ type Cluster struct {
 	API         API          `json:"api"`
 	SSH         SSH          `json:"ssh"`
 	Artifacts   Artifacts    `json:"artifacts"`
+	// Registries are the registry blocks as they are written. See Registry.
+	Registries []Registry `json:"registries,omitempty"`
+	OIDC       []OIDC     `json:"oidc,omitempty"`
 	// CertificateLifetime is how long new certificates on the hosts last, except those of the CAs.
 	CertificateLifetime Seconds `json:"certificate_lifetime_seconds"`
 	// CAFingerprint is that of the cluster's CA, in the form of ParseFingerprint, or "". It tells whose a backup is.
@@ -96,6 +99,13 @@ type BigIP struct {
 	SSH       SSH            `json:"ssh"`                  // with the defaults of the inventory
 	// Services is nil if the BIG-IP has no virtual servers for the cluster.
 	Services *Services `json:"services,omitempty"`
+	// Subnets are those of the hosts in which it has a self IP. Without any, all hosts count as near.
+	Subnets []netip.Prefix `json:"subnets,omitempty"`
+}
+
+// Near reports whether a host with this address has a BGP session with the BIG-IP.
+func (b BigIP) Near(host netip.Addr) bool {
+	return len(b.Subnets) == 0 || slices.ContainsFunc(b.Subnets, func(p netip.Prefix) bool { return p.Contains(host) })
 }
 
 // Manage says how BGP on a BIG-IP is configured.

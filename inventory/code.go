@@ -65,4 +65,7 @@ const (
 	CodeFact               = "inventory-fact" // not the path of a fact
 	CodeCertificate        = "inventory-certificate"
 	CodeServices           = "inventory-services" // services blocks that contradict each other
+	CodeLogin              = "inventory-login"    // of a registry or mirror
+	CodeOIDC               = "inventory-oidc"
+	CodeSubnets            = "inventory-subnets"
 )

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 )
 
@@ -37,13 +38,29 @@ const (
 type Artifacts struct {
 	Where        Where  `json:"-"`
 	Mirror       string `json:"mirror,omitempty"`   // URL; serves https://HOST/PATH as MIRROR/HOST/PATH; empty: upstream
-	Registry     string `json:"registry,omitempty"` // host[:port], replaces all image registries; empty: upstream
+	Registry     string `json:"registry,omitempty"` // host[:port][/path], replaces PublicRegistries; empty: upstream
 	RegistryHTTP bool   `json:"registry_http"`      // use plain HTTP
 	Lock         string `json:"lock"`               // optional file of download digests, beyond the built-in ones
 	Pull         Pull   `json:"pull"`
 	FanOut       bool   `json:"fan_out"` // hosts download programs from each other
 	FanOutPort   int    `json:"fan_out_port"`
+	// Bundle is a file with all releases and images. If it is set, the cluster's own come from nowhere else.
+	Bundle string `json:"bundle,omitempty"`
+
+	// See MirrorAccess.
+	MirrorUser     string `json:"mirror_user,omitempty"`
+	MirrorPassword Secret `json:"mirror_password,omitzero"`
+	MirrorToken    Secret `json:"mirror_token,omitzero"`
+	MirrorCA       string `json:"mirror_ca,omitempty"`
 }
+
+// MirrorAccess returns the login and the CA of the mirror.
+func (a Artifacts) MirrorAccess() Access {
+	return Access{User: a.MirrorUser, Password: a.MirrorPassword, Token: a.MirrorToken, CA: a.MirrorCA}
+}
+
+// Sent reports whether drover sends the releases to the hosts. Otherwise they download them.
+func (a Artifacts) Sent() bool { return a.Pull == PullPush || a.Bundle != "" }
 
 // Pull says which machine downloads the programs: each host, or the one that runs drover.
 type Pull string
@@ -104,13 +121,6 @@ type Program struct {
 	ExtraArgs Args  `json:"extra_args,omitempty"`
 }
 
-// CoreDNS is the DNS server of the cluster.
-type CoreDNS struct {
-	Where    Where  `json:"-"`
-	Version  string `json:"version"`
-	Replicas int    `json:"replicas"`
-}
-
 // Calico is the pod network.
 type Calico struct {
 	Where     Where  `json:"-"`
@@ -118,10 +128,26 @@ type Calico struct {
 	ASNumber  uint32 `json:"as_number"`  // of the cluster
 	BlockSize int    `json:"block_size"` // prefix length of the blocks that hosts take from the pod network
 	// MaxBlocksPerHost is the maximum number of blocks of one host. 0 is Calico's default, 20.
-	MaxBlocksPerHost int      `json:"max_blocks_per_host,omitempty"`
-	Topology         Topology `json:"topology"`
-	RouteReflectors  []string `json:"route_reflectors,omitempty"` // hosts; only with that topology
+	MaxBlocksPerHost int           `json:"max_blocks_per_host,omitempty"`
+	Topology         Topology      `json:"topology"`
+	RouteReflectors  []string      `json:"route_reflectors,omitempty"` // hosts; only with that topology
+	Encapsulation    Encapsulation `json:"encapsulation"`
+	// KeepSource are the networks to which pods connect from their own addresses. To others they have their host's.
+	KeepSource []netip.Prefix `json:"keep_source,omitempty"`
 }
+
+// Encapsulation says how packets between pods cross a router.
+type Encapsulation string
+
+// With EncapsulationNone the router must have routes to pods. With EncapsulationVXLAN it sees only hosts' addresses.
+// Within a subnet nothing is encapsulated.
+const (
+	EncapsulationNone  Encapsulation = "none"
+	EncapsulationVXLAN Encapsulation = "vxlan"
+)
+
+// VXLAN reports whether packets between subnets are encapsulated.
+func (c Calico) VXLAN() bool { return c.Encapsulation == EncapsulationVXLAN }
 
 // Topology says between which hosts there are BGP sessions.
 type Topology string

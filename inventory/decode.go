@@ -45,6 +45,10 @@ func (d *decoder) blocks(f *block) {
 			decodeSSH(b, &c.SSH)
 		case artifactsSpec.kind:
 			decodeArtifacts(b, &c.Artifacts)
+		case registrySpec.kind:
+			c.Registries = append(c.Registries, decodeRegistry(b))
+		case oidcSpec.kind:
+			c.OIDC = append(c.OIDC, decodeOIDC(b))
 		case calicoSpec.kind:
 			decodeCalico(b, &c.Calico)
 		case capacitySpec.kind:
@@ -164,6 +168,7 @@ func decodeBigIP(b *block) BigIP {
 		})
 	}
 	b.cidrs("accept", &f5.Accept)
+	b.cidrs("subnets", &f5.Subnets)
 	number(b, "max_peers", &f5.MaxPeers, atLeastOne)
 	number(b, "max_routes", &f5.MaxRoutes, atLeastOne)
 	b.each(map[string]diag.Range{}, func(inner *block, first bool) {

@@ -27,9 +27,7 @@ func decodeComponent(b *block, c *Cluster) {
 		b.flag("restrict_oom_score_adj", &c.Containerd.RestrictOOMScoreAdj)
 		b.url("proxy", &c.Containerd.Proxy)
 	case corednsSpec.kind:
-		c.CoreDNS.Where = b.where
-		b.version("version", &c.CoreDNS.Version)
-		number(b, "replicas", &c.CoreDNS.Replicas, atLeastOne)
+		decodeCoreDNS(b, &c.CoreDNS)
 	case kubeletSpec.kind:
 		decodeKubelet(b, &c.Kubelet)
 	case kubeProxySpec.kind:
@@ -98,7 +96,10 @@ func decodeKubelet(b *block, k *Kubelet) {
 func decodeArtifacts(b *block, a *Artifacts) {
 	a.Where = b.where
 	b.url("mirror", &a.Mirror)
+	mirror := decodeAccess(b, "mirror_")
+	a.MirrorUser, a.MirrorPassword, a.MirrorToken, a.MirrorCA = mirror.User, mirror.Password, mirror.Token, mirror.CA
 	b.registry("registry", &a.Registry)
+	b.path("bundle", &a.Bundle)
 	b.flag("registry_http", &a.RegistryHTTP)
 	b.path("lock", &a.Lock)
 	choice(b, "pull", &a.Pull, PullHosts, PullPush)
@@ -113,6 +114,8 @@ func decodeCalico(b *block, c *Calico) {
 	number(b, "block_size", &c.BlockSize, blockSizes)
 	number(b, "max_blocks_per_host", &c.MaxBlocksPerHost, atLeastOne)
 	choice(b, "topology", &c.Topology, TopologyMesh, TopologyRouteReflectors)
+	choice(b, "encapsulation", &c.Encapsulation, EncapsulationNone, EncapsulationVXLAN)
+	b.cidrs("keep_source", &c.KeepSource)
 	if list, ok := b.texts("route_reflectors"); ok {
 		c.RouteReflectors = list
 	}

@@ -36,7 +36,7 @@ func defaults(s sources) *Cluster {
 		Pause:       Component{Version: "3.10.1"},
 		Kubelet:     Kubelet{MaxPods: 110},
 		CoreDNS:     CoreDNS{Version: "1.14.7", Replicas: 2},
-		Calico:      Calico{Version: "3.30.1", ASNumber: 64512, BlockSize: 26, Topology: TopologyMesh},
+		Calico:      Calico{Version: "3.30.1", ASNumber: 64512, BlockSize: 26, Topology: TopologyMesh, Encapsulation: EncapsulationNone},
 		Capacity:    Capacity{Profile: "standard"},
 		Puppet:      Puppet{Disable: true, Wait: 5 * 60, Hold: 60 * 60},
 		sources:     s,

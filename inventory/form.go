@@ -1,12 +1,17 @@
 package inventory
 
 import (
+	"bytes"
+	"crypto/x509"
 	"encoding/base64"
+	"encoding/pem"
 	"fmt"
 	"net/netip"
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/droverctl/drover/inventory/diag"
 )
@@ -40,14 +45,14 @@ func (b *formats) url(name string, dst *string) {
 	*dst = ""
 }
 
-// registry reads HOST or HOST:PORT.
+// registry reads HOST[:PORT][/PROJECT].
 func (b *formats) registry(name string, dst *string) {
-	if !b.text(name, dst) || isRegistry(*dst) {
+	if !b.text(name, dst) || isProject(*dst) {
 		return
 	}
 	fix := "write " + b.spec.mustAttr(name).sample()
 	_, bare, _ := strings.Cut(*dst, "://")
-	if bare = strings.TrimRight(bare, "/"); isRegistry(bare) {
+	if bare = strings.TrimRight(bare, "/"); isProject(bare) {
 		fix = fmt.Sprintf("write %q", bare)
 		if strings.HasPrefix(*dst, "http://") {
 			fix += " and registry_http = true"
@@ -57,6 +62,40 @@ func (b *formats) registry(name string, dst *string) {
 		Code: CodeEndpoint, At: b.where.At(name).Ptr(),
 		Summary: b.withValue(name, *dst) + " is not the host and port of a registry", Fix: fix,
 	})
+}
+
+// certificates reads certificates in PEM. They are public, so the value may come from file(), whose result counts
+// as secret. Only the certificates are stored: text around them is dropped, and a key is a mistake. hint ends the fix.
+func (b *formats) certificates(name string, dst *string, hint string) {
+	v, ok := b.evaluate(name)
+	if !ok {
+		return
+	}
+	if v, _ = v.UnmarkDeep(); !v.IsWhollyKnown() {
+		b.value(name) // reports it
+		return
+	}
+	if v.Type() != cty.String {
+		b.wrongType(name, "a string", v)
+		return
+	}
+	p := diag.Problem{
+		Code: CodeCertificate, At: b.where.At(name).Ptr(), Summary: name + " has no certificate in PEM",
+		Fix: "write " + b.spec.mustAttr(name).sample() + hint,
+	}
+	var kept bytes.Buffer
+	for block, rest := pem.Decode([]byte(v.AsString())); block != nil; block, rest = pem.Decode(rest) {
+		if _, err := x509.ParseCertificate(block.Bytes); err != nil || block.Type != "CERTIFICATE" {
+			b.hideSecret(b.attrs[name]) // it may be a key
+			p.Summary = name + " has something other than certificates"
+			kept.Reset()
+			break
+		}
+		kept.Write(pem.EncodeToMemory(&pem.Block{Type: block.Type, Bytes: block.Bytes}))
+	}
+	if *dst = kept.String(); *dst == "" {
+		b.d.report(p)
+	}
 }
 
 // userAndPassword matches the "user:password@" of an address.
@@ -74,6 +113,12 @@ func (b *formats) withValue(name, value string) string {
 
 // isRegistry reports whether s is HOST or HOST:PORT.
 func isRegistry(s string) bool { return isHost(s) || isEndpoint(s) }
+
+// isProject reports whether s is a registry, with or without the path of a project.
+func isProject(s string) bool {
+	host, _, _ := strings.Cut(s, "/")
+	return isRegistry(host) && projectPath.MatchString(s[len(host):]) && !strings.HasPrefix(s+"/", host+"/v2/")
+}
 
 func isHost(s string) bool {
 	if a, err := netip.ParseAddr(s); err == nil {

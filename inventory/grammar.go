@@ -14,10 +14,10 @@ import (
 // rootSpec is the top level of an inventory file.
 var rootSpec = blockSpec{blocks: []blockSpec{
 	variableSpec, localsSpec,
-	clusterSpec, sshSpec, artifactsSpec,
+	clusterSpec, sshSpec, artifactsSpec, registrySpec,
 	etcdSpec, runcSpec, cniSpec, pauseSpec,
 	containerdSpec, kubeletSpec, kubeProxySpec,
-	apiServerSpec, controllerManagerSpec, schedulerSpec,
+	apiServerSpec, controllerManagerSpec, schedulerSpec, oidcSpec,
 	corednsSpec, calicoSpec, bigipSpec, namespaceSpec, capacitySpec, preflightSpec, protectionsSpec, packagesSpec,
 	puppetSpec, puppetdbSpec, hostSpec(RoleMaster), hostSpec(RoleNode),
 }}
@@ -124,27 +124,30 @@ var bigipSSHSpec = blockSpec{
 var artifactsSpec = blockSpec{
 	kind: "artifacts",
 	help: "Where hosts get programs and images from.",
-	attrs: []attrSpec{
+	attrs: slices.Concat([]attrSpec{
 		{name: "mirror", example: `"http://mirror.example.net"`, unset: "the makers' own sites",
 			help: "The URL of a mirror that has each file under its original host and path."},
+	}, accessAttrs("mirror_", `mirror = "https://mirror.example.net"`), []attrSpec{
 		{name: "registry", example: `"registry.example.net:5000"`, unset: "the images' own registries", restarts: "containerd",
-			help: "The registry that replaces the large public ones, for all pods of the cluster."},
+			help: "The registry that replaces the large public ones, for all pods of the cluster. It may have the path of a project. A `registry` block for its host gives it a login and a CA."},
 		{name: "registry_http", example: `true`,
 			help: "Whether the registry is asked by plain HTTP."},
+		{name: "bundle", example: `"prod1.bundle"`, unset: "none",
+			help: "The file that `drover artifacts bundle` writes. With it, drover sends the cluster's programs and images, and hosts download none."},
 		{name: "lock", example: `"artifacts.lock.json"`, unset: "`" + lockFile + "` beside the `cluster` block",
 			help: "The file of digests that `drover artifacts lock` writes."},
 		{name: "pull", example: `"hosts"`,
-			help: "Where programs are downloaded: on each host, or by drover, which then sends them over SFTP (`\"push\"`). Images always come from the registry."},
+			help: "Where programs are downloaded: on each host, or by drover, which then sends them over SFTP (`\"push\"`). Images still come from the registry."},
 		{name: "fan_out", example: `true`,
 			help: "Whether hosts pass programs on to each other. It saves a slow line to the mirror."},
 		{name: "fan_out_port", example: `10270`,
 			help: "The TCP port on which hosts do that."},
-	},
+	}),
 }
 
 var bigipSpec = blockSpec{
 	kind: "bigip", named: true, label: "f5-a", several: true,
-	help: "A BIG-IP that every host has a BGP session with.",
+	help: "A BIG-IP that the hosts have BGP sessions with.",
 	attrs: []attrSpec{
 		{name: "peer_address", example: `"10.90.0.5"`, required: true,
 			help: "The non-floating self IP that hosts have their sessions with."},
@@ -160,6 +163,8 @@ var bigipSpec = blockSpec{
 			help: "How long `apply` waits until you have configured it. Only with `manage = \"manual\"`."},
 		{name: "accept", example: `["192.0.2.0/24"]`, unset: "none",
 			help: "The networks to which hosts accept routes from the BIG-IP."},
+		{name: "subnets", example: `["10.90.0.0/24"]`, unset: "that of all hosts",
+			help: "The hosts' subnets in which it has a self IP. Hosts in others have no session with it, and their pods cannot be its members."},
 		{name: "max_peers", example: `200`, unset: "not checked",
 			help: "How many BGP sessions it can hold. Only `capacity` uses it."},
 		{name: "max_routes", example: `1000`, unset: "not checked",

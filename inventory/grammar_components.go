@@ -53,9 +53,6 @@ var containerdSpec = componentSpec("containerd", "The container runtime. Contain
 		help: "The proxy through which images are pulled."},
 )
 
-var corednsSpec = componentSpec("coredns", "The name service for pods.", `"1.14.7"`, "coredns",
-	attrSpec{name: "replicas", example: `2`, help: "How many pods of it there are."})
-
 var maxPodsAttr = attrSpec{name: "max_pods", example: `110`, restarts: "kubelet", help: "How many pods a host takes."}
 
 var kubeletConfigAttr = configAttr(`{ imageGCHighThresholdPercent = 80 }`,
@@ -98,6 +95,10 @@ var calicoSpec = componentSpec("calico", "Calico, the network of the pods.", `"3
 		help: "The prefix length of the blocks of pod addresses that hosts take: 26 is 64 addresses. Each block is a route on the BIG-IPs."},
 	attrSpec{name: "max_blocks_per_host", example: `20`, unset: "20, by Calico",
 		help: "How many blocks one host may take."},
+	attrSpec{name: "encapsulation", example: `"vxlan"`, fixed: true,
+		help: "How pods reach each other across routers. With `\"vxlan\"` those need no routes to pods. Within a subnet nothing is encapsulated."},
+	attrSpec{name: "keep_source", example: `["10.20.0.0/16"]`, unset: "none",
+		help: "The networks to which pods connect from their own addresses, instead of their host's. These need routes back to pods."},
 	attrSpec{name: "topology", example: `"mesh"`,
 		help: "The BGP sessions inside the cluster: between all hosts, or between each host and the route reflectors."},
 	attrSpec{name: "route_reflectors", example: `["kube-node-1", "kube-node-2"]`, with: `topology = "route_reflectors"`, unset: "none",

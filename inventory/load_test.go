@@ -94,7 +94,7 @@ func full() *Cluster {
 		CoreDNS:           CoreDNS{Version: "1.14.6", Replicas: 3},
 		Calico: Calico{
 			Version: "3.30.1", ASNumber: 64520, BlockSize: 25,
-			Topology: TopologyRouteReflectors, RouteReflectors: []string{"kube-master-1"},
+			Topology: TopologyRouteReflectors, RouteReflectors: []string{"kube-master-1"}, Encapsulation: EncapsulationNone,
 		},
 		Capacity: Capacity{Profile: "large", Tolerate: 2, Workloads: []Workload{
 			{Name: "web", Replicas: 120, CPU: 500, Memory: 512 << 20},
@@ -246,6 +246,7 @@ func TestRequired(t *testing.T) {
 	}
 	walk(rootSpec)
 	want := []string{
+		"oidc.issuer", "oidc.client_id", "zone.servers",
 		"bigip.peer_address", "services.partition", "services.user", "services.password", "services.addresses", "services.ca",
 		"workload.replicas", "workload.cpu", "workload.memory", "waive.reason", "waive.expires", "waive.reason", "waive.reason",
 		"puppetdb.url",

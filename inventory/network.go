@@ -75,7 +75,7 @@ func (b *formats) asCIDR(name, text string, at diag.Range) netip.Prefix {
 			Fix:     `write an address and a prefix length, such as "10.100.0.0/16"`,
 		}
 		if a, err := netip.ParseAddr(text); err == nil && a.Is4() {
-			p.Fix = fmt.Sprintf(`add the prefix length, such as "%s/24" (/32 for a single address)`, a)
+			p.Fix = fmt.Sprintf(`add the prefix length, such as "%s" (/32 for a single address)`, netip.PrefixFrom(a, 24).Masked())
 		}
 		b.d.report(p)
 	case prefix != prefix.Masked():

@@ -51,11 +51,11 @@ type Packages struct {
 // PreflightChecks are the IDs of the host checks, as waivers name them. They are API: never rename
 // or reuse one. A test compares the checks with this list.
 var PreflightChecks = []string{
-	"address-absent", "arch", "behind-gateway", "bgp-password", "ca-ends", "cgroup-v1", "clock-offset", "disk-free", "dns-broken",
+	"address-absent", "arch", "behind-gateway", "bgp-password", "bigip-subnet", "ca-ends", "cgroup-v1", "clock-offset", "disk-free", "dns-broken", "download-fails",
 	"fapolicyd", "file-missing", "fips-mode", "firewall-flush",
 	"foreign-cluster", "foreign-cni", "foreign-etcd", "foreign-etcd-data", "foreign-kubelet", "foreign-kubernetes", "foreign-runtime",
 	"forward-policy", "glibc-old", "hostname-twice", "inodes-free", "kernel-feature", "localhost-unknown", "mac-twice", "machine-id-twice", "mtu-differs",
-	"network-overlap", "noexec", "os-unproven", "package-missing", "port-taken", "port-unreachable", "product-uuid-twice", "puppet-managed", "read-only",
+	"network-overlap", "noexec", "oidc-issuer", "os-unproven", "package-missing", "port-taken", "port-unreachable", "product-uuid-twice", "puppet-managed", "read-only",
 	"return-path", "selinux-enforcing", "services-login", "sudo-logs", "swap-on", "systemd-missing", "unit-overridden",
 }
 

@@ -24,6 +24,8 @@ func TestReference(t *testing.T) {
 	write(t, r.secrets, "sudo.secret", "correct horse\n")
 	write(t, r.secrets, "bgp.secret", "correct horse\n")
 	write(t, r.secrets, "bigip.secret", "correct horse\n")
+	write(t, r.secrets, "registry.secret", "correct-horse\n")
+	write(t, r.secrets, "company.crt", bigipCertificate(t))
 	write(t, r.secrets, "bigip.crt", bigipCertificate(t))
 	r.page.WriteString(`# Every block and attribute of the inventory
 

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/droverctl/drover/inventory/diag"
 )
@@ -45,6 +46,13 @@ var reservedFlags = map[string]map[string]string{
 // the flag, such as extra_args.
 func (b *values) reserved(name, flag string, at diag.Range) bool {
 	fix, is := reservedFlags[b.spec.kind][flag]
+	if b.spec.kind == apiServerSpec.kind && strings.HasPrefix(flag, "oidc-") {
+		b.d.report(diag.Problem{
+			Code: CodeModelled, At: &at, Summary: member(name, flag) + " cannot be set: the API server does not start with it beside drover's authentication-config",
+			Fix: `write oidc "NAME" { issuer = …, client_id = … } instead: see ` + "`drover help signon`",
+		})
+		return true
+	}
 	if !is {
 		return false
 	}

@@ -99,6 +99,15 @@ func (c *Cluster) Secrets() []string {
 		}
 	}
 	walk(reflect.ValueOf(c))
+	logins := []Access{c.Artifacts.MirrorAccess()}
+	for _, r := range c.Registries {
+		logins = append(logins, r.Access)
+	}
+	for _, a := range logins {
+		if a.Password.IsSet() { // as it is sent, and a server may repeat it
+			out = append(out, a.encoded())
+		}
+	}
 	slices.Sort(out)
 	return slices.Compact(out)
 }

@@ -1,10 +1,7 @@
 package inventory
 
 import (
-	"bytes"
-	"crypto/x509"
 	"encoding/binary"
-	"encoding/pem"
 	"fmt"
 	"net/netip"
 	"net/url"
@@ -13,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/droverctl/drover/inventory/diag"
-	"github.com/zclconf/go-cty/cty"
 )
 
 // Services is the block services of a BIG-IP: the partition in which the cluster's Services of type LoadBalancer
@@ -118,7 +114,7 @@ func decodeServices(b servicesBlock, peer netip.Addr) *Services {
 	b.text("user", &s.User)
 	b.secret("password", &s.Password)
 	b.addressRanges("addresses", &s.Addresses)
-	b.certificates("ca", &s.CA)
+	b.certificates("ca", &s.CA, "; a BIG-IP has its own in /config/httpd/conf/ssl.crt/server.crt")
 	b.managementURLs("urls", &s.URLs)
 	kept := []netip.Prefix{}
 	if b.cidrs("keep_client_addresses", &kept); b.where.Written("keep_client_addresses") {
@@ -223,40 +219,6 @@ func (b servicesBlock) managementURLs(name string, dst *[]string) {
 	}
 	if b.where.Written(name) {
 		*dst = list
-	}
-}
-
-// certificates reads certificates in PEM. They are public, so the value may come from file(), whose result counts
-// as secret. Only the certificates are stored: text around them is dropped, and a key is a mistake.
-func (b servicesBlock) certificates(name string, dst *string) {
-	v, ok := b.evaluate(name)
-	if !ok {
-		return
-	}
-	if v, _ = v.UnmarkDeep(); !v.IsWhollyKnown() {
-		b.value(name) // reports it
-		return
-	}
-	if v.Type() != cty.String {
-		b.wrongType(name, "a string", v)
-		return
-	}
-	p := diag.Problem{
-		Code: CodeCertificate, At: b.where.At(name).Ptr(), Summary: name + " has no certificate in PEM",
-		Fix: "write " + b.spec.mustAttr(name).sample() + "; a BIG-IP has its own in /config/httpd/conf/ssl.crt/server.crt",
-	}
-	var kept bytes.Buffer
-	for block, rest := pem.Decode([]byte(v.AsString())); block != nil; block, rest = pem.Decode(rest) {
-		if _, err := x509.ParseCertificate(block.Bytes); err != nil || block.Type != "CERTIFICATE" {
-			b.hideSecret(b.attrs[name]) // it may be a key
-			p.Summary = name + " has something other than certificates"
-			kept.Reset()
-			break
-		}
-		kept.Write(pem.EncodeToMemory(&pem.Block{Type: block.Type, Bytes: block.Bytes}))
-	}
-	if *dst = kept.String(); *dst == "" {
-		b.d.report(p)
 	}
 }
 

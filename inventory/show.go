@@ -36,7 +36,7 @@ func showBlocks(body *hclwrite.Body, spec blockSpec, v, cluster reflect.Value) {
 		cluster = v
 	}
 	for _, inner := range spec.blocks {
-		values, _ := field(v, inner.kind, inner.kind+"s", inner.kind+"rs") // as in waive and waivers
+		values, _ := field(v, inner.kind, inner.kind+"s", inner.kind+"rs", strings.TrimSuffix(inner.kind, "y")+"ies") // as in waivers and registries
 		var inherited reflect.Value
 		switch {
 		case inner.kind == clusterSpec.kind:
@@ -85,9 +85,9 @@ func isEmpty(body *hclwrite.Body) bool { return len(body.Attributes())+len(body.
 // field returns the field of the struct v that has one of the JSON names, or the zero Value. optional means that JSON
 // omits it when it is not set.
 func field(v reflect.Value, names ...string) (_ reflect.Value, optional bool) {
-	for i := range v.NumField() {
-		if name, _, optional := strings.Cut(v.Type().Field(i).Tag.Get("json"), ","); slices.Contains(names, name) {
-			return v.Field(i), optional
+	for _, f := range reflect.VisibleFields(v.Type()) {
+		if name, _, optional := strings.Cut(f.Tag.Get("json"), ","); slices.Contains(names, name) {
+			return v.FieldByIndex(f.Index), optional
 		}
 	}
 	return reflect.Value{}, false

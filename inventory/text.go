@@ -40,7 +40,24 @@ func (b *block) checkName() {
 		}
 		return
 	}
-	if dnsLabel.MatchString(b.name) {
+	switch {
+	case b.spec.kind == "zone":
+		b.outsideName(b.name, b.where.At("name"))
+		return
+	case b.spec.kind == "registry":
+		// Without a dot or a port, the first part of an image's name is a user of Docker Hub.
+		if !isRegistry(b.name) || !strings.ContainsAny(b.name, ".:") && b.name != "localhost" {
+			if strings.Contains(b.name, "@") { // it may have a password
+				b.d.sources.hide(b.where.At("name"))
+				b.name, b.title = "…@…", b.spec.kind
+			}
+			b.d.report(diag.Problem{
+				Code: CodeName, At: b.where.At("name").Ptr(), Summary: fmt.Sprintf("%q cannot be the name of a registry", b.name),
+				Fix: `use the host with which the names of its images begin, such as "docker.io" or "registry.example.net:5000"`,
+			})
+		}
+		return
+	case dnsLabel.MatchString(b.name):
 		return
 	}
 	fix := "use a name of at most 63 lower-case letters, digits and dashes, with a letter or digit at both ends"

@@ -21,6 +21,10 @@ func (d validator) validate() {
 	d.checkNetworks(c)
 	d.checkServices(c)
 	d.checkNamespaces(c)
+	d.checkRegistries(c)
+	d.checkOIDC(c)
+	d.checkDNS(c)
+	d.checkSubnets(c)
 	d.checkBlockSize(c)
 	d.checkPinned(c) // cluster.masters against the kube_master blocks
 	d.checkReflectors(c)
@@ -164,6 +168,29 @@ func (d validator) checkBlockSize(c *Cluster) {
 		Detail:  c.origin("pod_cidr"),
 		Fix:     fmt.Sprintf("use a block_size above %d, or a larger pod_cidr", c.PodCIDR.Bits()),
 	})
+}
+
+// checkSubnets reports a BIG-IP that has neither a session nor Services, and pods' addresses that would cross a router to a host.
+func (d validator) checkSubnets(c *Cluster) {
+	hosts := c.Hosts()
+	for _, f5 := range c.BigIPs {
+		if len(hosts) > 0 && !d.incomplete && f5.Services == nil && !slices.ContainsFunc(hosts, func(h Host) bool { return f5.Near(h.Address) || !h.Address.IsValid() }) {
+			d.report(diag.Problem{
+				Code: CodeSubnets, At: f5.Where.At("subnets").Ptr(),
+				Summary: fmt.Sprintf("no host is in the subnets of bigip %q", f5.Name), Fix: "write the hosts' subnets in which it has a self IP",
+			})
+		}
+	}
+	for i, network := range c.Calico.KeepSource {
+		if j := slices.IndexFunc(hosts, func(h Host) bool { return network.Contains(h.Address) }); j >= 0 && c.Calico.VXLAN() {
+			d.report(diag.Problem{
+				Code: CodeSubnets, At: c.Calico.Where.AtElement("keep_source", i).Ptr(),
+				Summary: fmt.Sprintf("keep_source %s contains the host %s", network, hosts[j].Name),
+				Detail:  "With VXLAN, a pod's packets to a host are not encapsulated, and the answers are. Firewalls drop such connections, also those to the API.",
+				Fix:     "name networks without the cluster's hosts",
+			})
+		}
+	}
 }
 
 // checkPresent reports missing blocks that every inventory needs. Call it only if all files could

@@ -22,15 +22,16 @@ type APIServer struct {
 	// be longer than the load balancers need to notice. 0 means 10 s, which is enough for drover's own load
 	// balancer. A BIG-IP's usual health monitor (interval 5 s, timeout 16 s) needs 20 s.
 	ShutdownDelay time.Duration
+	Issuers       []Issuer
 }
 
-// Files returns the unit, the audit policy, the rules for anonymous access, and the admission
+// Files returns the unit, the audit policy, the rules for anonymous access and sign-on, and the admission
 // configuration.
 func (a APIServer) Files() ([]File, error) {
 	return collect(
 		a.unit,
 		func() (File, error) { return fixed("audit-policy.yaml", AuditPolicyPath, Restart) },
-		func() (File, error) { return fixed("authentication.yaml", AuthenticationPath, Restart) },
+		a.authentication,
 		func() (File, error) { return fixed("admission.yaml", AdmissionPath, Restart) },
 	)
 }

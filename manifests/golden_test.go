@@ -48,19 +48,19 @@ var (
 		Config: Object{"evictionHard": Object{"memory.available": "10Mi", "nodefs.available": nil}, "podPidsLimit": nil, "imageMinimumGCAge": "5m"},
 	}
 	labProxy   = KubeProxy{Service: labService, NodeName: "n", PodCIDR: prefix("10.100.0.0/16"), ConntrackMaxPerCore: &zero, Config: Object{"healthzBindAddress": "127.0.0.1:10256"}}
-	labRuntime = Containerd{Service: labService, SandboxImage: "registry.k8s.io/pause@sha256:" + strings.Repeat("0", 64), SandboxTag: "registry.k8s.io/pause:3.10.2", CgroupDriver: CgroupFS, Mirrors: []RegistryMirror{
-		{Registry: "docker.io", Mirror: "10.90.0.2:5000", PlainHTTP: true},
-		{Registry: "quay.io", Mirror: "mirror.example.net", Fallback: true},
-		{Registry: "registry.k8s.io", Mirror: "[2001:db8::1]:5000"},
-	}}
+	labRuntime = Containerd{Service: labService, SandboxImage: "registry.k8s.io/pause@sha256:" + strings.Repeat("0", 64), SandboxTag: "registry.k8s.io/pause:3.10.2", CgroupDriver: CgroupFS, Direct: true}
 )
 
 // sets are the components with default settings and with those of the lab.
 var sets = map[string]interface{ Files() ([]File, error) }{
 	"etcd": etcd, "apiserver": api, "controller-manager": kcm, "scheduler": Scheduler{},
 	"kubelet": kubelet, "kube-proxy": proxy, "containerd": runtime, "haproxy": haproxy,
-	"lab-etcd":               Etcd{Service: labService, Name: "m", Address: ip("2001:db8::11"), QuotaBytes: 1 << 30},
-	"lab-apiserver":          APIServer{Service: labService, Address: ip("10.90.0.11"), ServiceCIDR: prefix("10.101.0.0/16"), Domain: "lab.internal", EtcdServers: []string{"https://10.90.0.11:2379", "https://10.90.0.12:2379"}, ShutdownDelay: 20 * time.Second},
+	"registry-plain":    Registry{Name: "docker.io", Server: "http://10.90.0.2:5000"},
+	"registry-fallback": Registry{Name: "quay.io", Server: "https://mirror.example.net", Project: "quay/", CA: "PEM\n", Fallback: "https://quay.io"},
+	"registry-login":    Registry{Name: "registry.k8s.io", Server: "https://[2001:db8::1]:5000", Project: "a/b/", CA: "PEM\n", Authorization: "Basic dTpw"},
+	"lab-etcd":          Etcd{Service: labService, Name: "m", Address: ip("2001:db8::11"), QuotaBytes: 1 << 30},
+	"lab-apiserver": APIServer{Service: labService, Address: ip("10.90.0.11"), ServiceCIDR: prefix("10.101.0.0/16"), Domain: "lab.internal", EtcdServers: []string{"https://10.90.0.11:2379", "https://10.90.0.12:2379"}, ShutdownDelay: 20 * time.Second,
+		Issuers: []Issuer{{URL: "https://sso.example.net", Audience: "123", CA: "PEM\n", UsernameClaim: "email", GroupsClaim: "groups", Prefix: "oidc:corp:", RequiredClaims: map[string]string{"verified": "true"}}}},
 	"lab-controller-manager": ControllerManager{Service: labService, ClusterName: "lab", PodCIDR: prefix("10.100.0.0/16")},
 	"lab-scheduler":          Scheduler{labService},
 	"lab-kubelet":            labKubelet, "lab-kube-proxy": labProxy, "lab-containerd": labRuntime,
@@ -91,7 +91,7 @@ func TestFiles(t *testing.T) {
 				t.Errorf("%s: %s twice", name, f.Path)
 			}
 			seen[f.Path] = true
-			if f.Mode != 0o644 || f.Effect == "" || !strings.HasPrefix(string(f.Content), "# Written by drover") {
+			if secret := bytes.Contains(f.Content, []byte("Authorization =")); f.Mode != map[bool]fs.FileMode{false: 0o644, true: 0o600}[secret] || f.Effect == "" || !strings.HasPrefix(string(f.Content), "# Written by drover") {
 				t.Errorf("%s: %s: mode %o, effect %q, or no notice", name, f.Path, f.Mode, f.Effect)
 			}
 			if !bytes.HasSuffix(f.Content, []byte("\n")) || bytes.Contains(f.Content, []byte("<no value>")) {
@@ -136,13 +136,13 @@ func TestEtcdJoin(t *testing.T) {
 }
 
 func TestRefused(t *testing.T) {
-	mirror := func(m RegistryMirror) Containerd { return Containerd{SandboxImage: "x", Mirrors: []RegistryMirror{m}} }
 	for name, c := range map[string]interface{ Files() ([]File, error) }{
 		"kubelet without DNS":       Kubelet{NodeName: "n", NodeIP: ip("10.0.0.1")},
 		"containerd without pause":  Containerd{},
 		"no masters":                LoadBalancer{},
-		"a mirror with a path":      mirror(RegistryMirror{Registry: "docker.io", Mirror: "host/path"}),
-		"a registry that climbs up": mirror(RegistryMirror{Registry: "../docker.io", Mirror: "host"}),
+		"a mirror with a path":      Registry{Name: "docker.io", Server: "https://host/path"},
+		"a login and a fallback":    Registry{Name: "docker.io", Server: "https://host", Fallback: "https://other", Authorization: "Bearer a"},
+		"a registry that climbs up": Registry{Name: "../docker.io", Server: "https://host"},
 	} {
 		if _, err := c.Files(); err == nil {
 			t.Errorf("%s: rendered", name)

@@ -2,8 +2,11 @@ package manifests
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 
 	"golang.org/x/mod/semver"
 	"sigs.k8s.io/yaml"
@@ -15,6 +18,11 @@ type CoreDNS struct {
 	Address  netip.Addr // address of the Service: the 10th of the service CIDR
 	Domain   string     // domain of services; empty means cluster.local
 	Replicas int        // 0 means 2
+
+	// Forwarders are asked for names outside the cluster and Zones. Without any, the name servers of the pod's host are.
+	Forwarders []string
+	Zones      map[string][]string   // name servers by zone
+	Hosts      map[string]netip.Addr // fixed names
 }
 
 // Objects returns the objects of CoreDNS as with kubeadm, with an additional disruption budget, so
@@ -27,7 +35,16 @@ func (c CoreDNS) Objects() ([]Object, error) {
 	if c.Replicas == 0 {
 		c.Replicas = 2
 	}
-	return objects("coredns.yaml", c)
+	data := struct {
+		CoreDNS
+		Order    []string // of the zones: CoreDNS takes the first that matches
+		Settings string   // their digest, by which a change replaces the pods, and a run can wait for it
+	}{CoreDNS: c, Order: slices.Sorted(maps.Keys(c.Zones))}
+	slices.SortStableFunc(data.Order, func(a, b string) int { return len(b) - len(a) })
+	if len(c.Forwarders)+len(c.Zones)+len(c.Hosts) > 0 {
+		data.Settings = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, c.Forwarders, c.Zones, c.Hosts)))
+	}
+	return objects("coredns.yaml", data)
 }
 
 // ProxyBinding is the ClusterRoleBinding that lets kube-proxy work with the client certificate of its host's kubelet.

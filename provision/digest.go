@@ -13,7 +13,7 @@ import (
 // machine.
 func digestOf(c *inventory.Cluster) string {
 	portable := *c
-	portable.Artifacts.Lock = ""
+	portable.Artifacts.Lock, portable.Artifacts.Bundle = "", ""
 	portable.TimeoutFactor = 0                                                       // it is no part of what is wanted
 	portable.SSH, portable.PuppetDB = withoutLocalPaths(c.SSH), inventory.PuppetDB{} // PuppetDB settings have local paths too
 	portable.BigIPs = slices.Clone(c.BigIPs)

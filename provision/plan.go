@@ -12,6 +12,7 @@ import (
 	"github.com/droverctl/drover/provision/inspect/readiness"
 	"github.com/droverctl/drover/provision/inspect/status"
 	"github.com/droverctl/drover/provision/internal/core/assess"
+	"github.com/droverctl/drover/provision/internal/core/desired"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/observed"
 	"github.com/droverctl/drover/provision/internal/core/plandetails"
@@ -188,12 +189,12 @@ func leftOut(found assess.Result, p *operation.Proposal) map[string]error {
 func (c *Client) Checks(p *Plan) []readiness.PlanCheck {
 	// The first check only reports the problems that the operation found while planning.
 	own := func(context.Context, plan.Plan) (diag.Problems, error) { return p.proposal.Problems, nil }
-	return append([]readiness.PlanCheck{{Run: own, Preview: own}}, readiness.PlanChecks(c.source(p.found.Cluster), p.reader, p.found, p.proposal)...)
+	return append([]readiness.PlanCheck{{Run: own, Preview: own}}, readiness.PlanChecks(c.source(p.found.Cluster), p.reader, p.found, p.proposal, c.options.Cache)...)
 }
 
 // Bootstraps reports whether the plan creates a cluster on empty hosts.
 func (p *Plan) Bootstraps() bool {
-	return p.found.State.Phase == identity.New && p.found.Selection.Changes()
+	return p.found.State.Phase == identity.New && slices.ContainsFunc(p.Changes, func(c plan.Change) bool { return c.ID == desired.APIReady() })
 }
 
 // Waves returns the nodes to replace, in batches that can be out of service at the same time. nil means a

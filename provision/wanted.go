@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/core/assess"
 	"github.com/droverctl/drover/provision/internal/core/desired"
@@ -121,6 +122,10 @@ func (w *rendering) inputs() desired.Inputs {
 		Machine:      func(name string) (int, int64) { return w.State.Probes[name].CPUs, w.State.Probes[name].Memory },
 		HostServices: func(name string) hostservices.Found { return w.State.Probes[name].Running.Services },
 		Now:          options.Now, Run: w.client.runID,
+		Runtime: func(name string) desired.Runtime {
+			probe := w.State.Probes[name]
+			return desired.Runtime{Runs: probe.Units[manifests.ContainerdUnit].Active == "active", Pinned: resource.PinnedImages(probe)}
+		},
 	}
 }
 

@@ -43,7 +43,21 @@ data:
            ttl 30
         }
         prometheus :9153
-        forward . /etc/resolv.conf {
+{{- if .Hosts}}
+        hosts /dev/null {
+{{- range $name, $address := .Hosts}}
+           {{$address}} {{$name}}
+{{- end}}
+           ttl 30
+           fallthrough
+        }
+{{- end}}
+{{- range .Order}}
+        forward {{.}}{{range index $.Zones .}} {{.}}{{end}} {
+           max_concurrent 1000
+        }
+{{- end}}
+        forward .{{range .Forwarders}} {{.}}{{else}} /etc/resolv.conf{{end}} {
            max_concurrent 1000
         }
         cache 30 {
@@ -71,6 +85,9 @@ spec:
   template:
     metadata:
       labels: {k8s-app: kube-dns}
+{{- with .Settings}}
+      annotations: {drover.io/dns: "{{.}}"}
+{{- end}}
     spec:
       priorityClassName: system-cluster-critical
       serviceAccountName: coredns

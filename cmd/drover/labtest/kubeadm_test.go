@@ -20,9 +20,8 @@ import (
 
 // BenchmarkKubeadm makes a small cluster as drover does and by hand with kubeadm,
 // one after the other on new machines of the same lab, and tells the ratio of the
-// medians (-benchtime 5x for five rounds). The setting favours kubeadm: its machines have every program and image before
-// the clock starts, where drover's fetch them while it runs, and it comes second,
-// when all that it reads is in memory.
+// medians (-benchtime 5x for five rounds). Both have every program and image on their machines before the
+// clock starts, and drover's mirror and registry are then cut off. kubeadm comes second, when all that it reads is in memory.
 func BenchmarkKubeadm(b *testing.B) {
 	suite.Need(b)
 	c := &cluster{lab: kubeadmLab, shape: shape{Masters: 1, Nodes: 1, Routers: 1}}
@@ -33,14 +32,18 @@ func BenchmarkKubeadm(b *testing.B) {
 	for b.Loop() {
 		c.Must(b, "down")
 		c.up(b)
-		s := watchBootstrap(b, c.path())
+		if r := c.drover(b, "artifacts", "stage", "--auto-approve"); r.Code != 0 {
+			b.Fatal(r)
+		}
+		c.Must(b, "cut", "mirror")
+		took := c.apply(b).Took
 		c.Must(b, "down")
 		c.up(b)
 		c.prepare(b, images)
 		k := c.byHand(b, oneLab.Components(b).Artifact(b, "kubelet").Version)
 		fmt.Printf("\n1 master, 1 node by hand with kubeadm, programs and images in place: %s\n%s", k.took().Round(100*time.Millisecond), k.table())
-		fmt.Printf("drover, from bare machines: %s, %.2f times as long\n", s.took.Round(100*time.Millisecond), s.took.Seconds()/k.took().Seconds())
-		drover, kubeadm = append(drover, s.took), append(kubeadm, k.took())
+		fmt.Printf("drover, staged: %s, %.2f times as long\n", took.Round(100*time.Millisecond), took.Seconds()/k.took().Seconds())
+		drover, kubeadm = append(drover, took), append(kubeadm, k.took())
 	}
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(median(drover), "drover-s")

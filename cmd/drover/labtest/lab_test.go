@@ -86,6 +86,10 @@ type shape struct {
 	ExposeMetrics       string // a network
 	// Services are the services blocks of routers, by their names.
 	Services map[string]string
+	// Artifacts replaces the attributes of that block, Calico adds to those of its block, and More are further blocks.
+	Artifacts, Calico, More string
+	Bundle                  string
+	Subnets                 string // the one in which the routers have an address, if the inventory says so
 }
 
 func (s shape) masters() []string { return s.numbered("kube-master", s.Masters) }
@@ -154,7 +158,8 @@ cluster "{{.shape.Cluster}}" {
     reason = "to see what comes of it"
   }
 {{end}}}
-{{end}}{{if or .shape.BlockSize .shape.Reflector}}calico {
+{{end}}{{if or .shape.BlockSize .shape.Reflector .shape.Calico}}calico {
+  {{.shape.Calico}}
   {{with .shape.BlockSize}}block_size = {{.}}{{end}}
   {{with .shape.Reflector}}topology = "route_reflectors"
   route_reflectors = ["{{.}}"]{{end}}
@@ -176,13 +181,14 @@ ssh {
   }
 {{end}}}
 {{end -}}
-artifacts {
-  mirror        = "{{or .shape.Mirror (print "http://" .net ".252")}}"
+{{.shape.More}}artifacts {
+  {{with .shape.Artifacts}}{{.}}{{else}}mirror        = "{{or .shape.Mirror (print "http://" .net ".252")}}"
   registry      = "{{.net}}.252:5000"
   registry_http = true
   pull          = "{{if .shape.Push}}push{{else}}hosts{{end}}"
   fan_out       = {{.shape.FanOut}}
   {{with .shape.Lock}}lock = "{{.}}"{{end}}
+  {{with .shape.Bundle}}bundle = "{{.}}"{{end}}{{end}}
 }
 {{range .masters}}kube_master "{{.}}" {
   {{- if $.shape.MastersTakePods}}
@@ -205,6 +211,7 @@ artifacts {
   peer_address = "{{call $.address .}}"
   as_number    = {{if $i}}64513{{else}}64512{{end}}
   {{with $.shape.BGPPassword}}password = file("{{.}}"){{else}}{{if not $.shape.PasswordLeftOut}}no_password = true{{end}}{{end}}
+  {{with $.shape.Subnets}}subnets = ["{{.}}"]{{end}}
   {{with index $.shape.Manual $name}}manage = "manual"
   wait = "{{.}}"{{else}}manage = "ssh"{{end}}
   ssh {

@@ -41,6 +41,7 @@ var (
 	autoscaleLab   = named("dt-autoscale", "10.94.38")
 	stockLab       = named("dt-stock", "10.94.52")
 	conformanceLab = named("dt-conformance", "10.94.53")
+	companyLab     = named("dt-company", "10.94.60")
 	accidentLab    = named("dt-accident", "10.94.50")
 )
 
@@ -67,6 +68,7 @@ var suite = labkit.Suite{
 		autoscaleLab.Lab,
 		accidentLab.Lab,
 		stockLab.Lab,
+		companyLab.Lab,
 		conformanceLab.Lab,
 	},
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,10 +10,9 @@ import (
 	"github.com/droverctl/drover/cmd/internal/view"
 	"github.com/droverctl/drover/provision"
 	"github.com/droverctl/drover/provision/host"
-	"github.com/droverctl/drover/provision/inspect/artifacts"
 )
 
-// This file implements the commands plan, apply, artifacts lock and bgp render. The "fleet's lock" in their help
+// This file implements the commands plan, apply and bgp render. The "fleet's lock" in their help
 // texts is the cluster-wide lock that lets only one drover run change the hosts at a time.
 
 func planCommand(a *app) *cobra.Command {
@@ -189,48 +187,6 @@ func planFromFlags(a *app, c *cobra.Command, run runFlags, prune *pruneFlags) (*
 		return nil, err
 	}
 	return planOperation(c.Context(), a, cluster, o, run)
-}
-
-func artifactsLockCommand(a *app) *cobra.Command {
-	var o artifacts.Options
-	c := &cobra.Command{
-		Use:   "lock",
-		Short: "Fetch every release once and write its digest into the lock file",
-		Long: `lock downloads every release that the cluster needs, from the mirror or from upstream,
-and writes the SHA-256 digests to the lock file (by default artifacts.lock.json beside
-the inventory). Hosts install only what matches it. If a release no longer matches its
-digest in the file, that is an error unless --replace is given. "as published" marks a
-digest that the maker's own site confirms. Verify the others yourself: a mirror's
-checksums prove nothing.
-
-It also writes the digests of the Calico, CoreDNS and pause images, from the registry
-that hosts pull from. If that is unreachable, it still locks the releases, lists the
-unlocked images, and exits with 69. Use --no-images if hosts have no registry and
-their images are loaded manually.`,
-		Args: args(cobra.NoArgs),
-		RunE: func(c *cobra.Command, _ []string) error {
-			cluster, err := a.load()
-			if err != nil {
-				return err
-			}
-			o.Cache = cacheDir()
-			return artifacts.Lock(c.Context(), cluster, o, func(component, version, digest string, published bool) {
-				// The digests are data, so they go to standard output.
-				line := fmt.Sprintf("%-34s %-8s %s", component, version, digest)
-				// The digest matches the checksum file that was published with the release.
-				if published {
-					line += "  as published"
-				}
-				_ = a.view.Line(line)
-			})
-		},
-	}
-	c.Flags().BoolVar(&o.Replace, "replace", false, "replace digests of releases that have changed")
-	c.Flags().BoolVar(&o.ReplaceImages, "replace-images", false, "replace digests of images that have changed")
-	c.Flags().BoolVar(&o.NoImages, "no-images", false, "leave images to their tags, and forget their digests")
-	c.Flags().Var((*viaFlag)(&o.Via), "via", "also lock these `releases` of Kubernetes, for an upgrade that passes them")
-	c.MarkFlagsMutuallyExclusive("replace-images", "no-images")
-	return c
 }
 
 func bgpRenderCommand(a *app) *cobra.Command {

@@ -39,6 +39,7 @@ func newBare(t *testing.T) *bare {
 		b.asked.Add(1)
 		return surveyed(b.clock, b.swap)
 	})
+	b.machine.HandleScript("# drover ask", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 	b.machine.HandleScript("# drover evidence", nothingKnown)
 	// What takes more than a fake: an attempt ends the machine's part of a run.
 	handleChanges(b.machine, func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })

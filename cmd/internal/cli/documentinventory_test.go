@@ -21,7 +21,8 @@ func TestDocumentedInventories(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files := strings.NewReplacer("/etc/drover/bgp.secret", secret, "/etc/drover/bigip.secret", secret, "/etc/drover/bigip.crt", certificate)
+	files := strings.NewReplacer("/etc/drover/bgp.secret", secret, "/etc/drover/bigip.secret", secret, "/etc/drover/bigip.crt", certificate,
+		"/etc/drover/registry.secret", secret, "/etc/drover/company.crt", certificate)
 	seen := 0
 	for _, d := range documents(t) {
 		for _, f := range d.fences {

@@ -59,6 +59,7 @@ func newFleet(t *testing.T, size int, conf hosttest.Config, ssh, more string) *f
 			return r
 		})
 		listens(m)
+		m.HandleScript("# drover ask", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
 		m.HandleScript("# drover evidence", nothingKnown)
 		handleChanges(m, func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })
 		m.Handle("install", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{Exit: 1} })

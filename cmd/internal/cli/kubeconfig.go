@@ -1,16 +1,19 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/droverctl/drover/cmd/internal/kubeconfigfile"
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/listing"
@@ -19,7 +22,7 @@ import (
 
 // kubeconfigCommand returns `drover kubeconfig`, which gives kubectl access to the cluster.
 func kubeconfigCommand(a *app) *cobra.Command {
-	name := ""
+	name, provider := "", ""
 	var request kubeconfig.Request
 	c := &cobra.Command{
 		Use:   "kubeconfig [FILE]",
@@ -45,9 +48,14 @@ The server in it is the endpoint of the inventory's api block, or else the first
 whose API server is ready. It is enough that one master answers.
 
 The role is given by a write to the API. If that is not possible, --emergency issues an
-administrator's certificate without it. That one cannot be revoked.`,
+administrator's certificate without it. That one cannot be revoked.
+
+With --oidc the kubeconfig has no certificate and no secret, so you can hand it to all
+users. They sign on at the provider of the inventory's oidc block, through kubectl's
+plugin kubelogin. Its context is CLUSTER-NAME, with the name of that block.`,
 		Example: `  drover kubeconfig
-  drover kubeconfig alice.conf --user alice --role view --for 720h`,
+  drover kubeconfig alice.conf --user alice --role view --for 720h
+  drover kubeconfig users.conf --oidc`,
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault), // files
 		Args:              args(cobra.MaximumNArgs(1)),
 		RunE: func(c *cobra.Command, given []string) error {
@@ -61,15 +69,32 @@ administrator's certificate without it. That one cannot be revoked.`,
 			if err != nil {
 				return err
 			}
-			if name == "" {
-				name = cluster.Name
+			issue := func() ([]byte, error) {
+				return kubeconfig.Issue(c.Context(), cluster, request, a.runOptions(nil).Options)
 			}
+			if c.Flags().Changed("oidc") {
+				if slices.ContainsFunc([]string{"user", "role", "for", "emergency"}, c.Flags().Changed) {
+					return usageError("--oidc takes no --user, --role, --for or --emergency: users and their roles come from the provider and the oidc block")
+				}
+				if len(given) > 0 && provider == onlyProvider && slices.ContainsFunc(cluster.OIDC, func(o inventory.OIDC) bool { return o.Name == given[0] }) {
+					return usageError("write --oidc=%s for that provider, or ./%[1]s for a file of that name", given[0])
+				}
+				block, err := chooseProvider(cluster, provider)
+				if err != nil {
+					return err
+				}
+				name = cmp.Or(name, cluster.Name+"-"+block.Name)
+				issue = func() ([]byte, error) {
+					return kubeconfig.SignOn(c.Context(), cluster, block, a.runOptions(nil).Options)
+				}
+			}
+			name = cmp.Or(name, cluster.Name)
 			// Check the file first, so that no certificate is issued that cannot be stored.
 			file, err := kubeconfigFile(given, name)
 			if err != nil {
 				return err
 			}
-			content, err := kubeconfig.Issue(c.Context(), cluster, request, a.runOptions(nil).Options)
+			content, err := issue()
 			if err != nil {
 				return err
 			}
@@ -92,8 +117,27 @@ administrator's certificate without it. That one cannot be revoked.`,
 	}
 	c.Flags().StringVar(&name, "context", "", "`name` of the context, the cluster and the user in the file (default: the cluster's)")
 	accessFlags(c, &request)
+	c.Flags().StringVar(&provider, "oidc", "", "sign on at the provider of the oidc block; of several, write --oidc=`NAME`")
+	c.Flags().Lookup("oidc").NoOptDefVal = onlyProvider
 	c.AddCommand(kubeconfigListCommand(a), kubeconfigRevokeCommand(a))
 	return c
+}
+
+// onlyProvider is the value of --oidc without a name.
+const onlyProvider = "*"
+
+// chooseProvider returns the oidc block that --oidc names.
+func chooseProvider(c *inventory.Cluster, name string) (inventory.OIDC, error) {
+	var names []string
+	for _, o := range c.OIDC {
+		if names = append(names, o.Name); o.Name == name || name == onlyProvider && len(c.OIDC) == 1 {
+			return o, nil
+		}
+	}
+	if names == nil {
+		return inventory.OIDC{}, usageError("the inventory has no oidc block: see `drover help signon`")
+	}
+	return inventory.OIDC{}, usageError("write --oidc=NAME, with one of these: %s", strings.Join(names, ", "))
 }
 
 // kubeconfigFile returns the file to merge into, or nil for standard output. given holds the command's arguments,
@@ -132,11 +176,15 @@ func mergeKubeconfig(a *app, c *cobra.Command, file kubeconfigfile.File, login k
 	if out.Renewed {
 		done = "renewed the context %s in %s"
 	}
-	done += "; its certificate ends on %s"
+	if done = fmt.Sprintf(done, login.Name, file.Path); login.Until().IsZero() {
+		done += "; it needs kubectl's plugin kubelogin"
+	} else {
+		done += "; its certificate ends on " + listing.Minute(login.Until())
+	}
 	if out.Current {
 		done += "; it is the current context"
 	}
-	a.view.Note(fmt.Sprintf(done, login.Name, file.Path, listing.Minute(login.Until())))
+	a.view.Note(done)
 	a.view.Note(fmt.Sprintf("try it: %s --context %s get nodes", use, host.Quote(login.Name)))
 	// Standard output alone goes to an empty file: the user probably expected the kubeconfig to be written there.
 	if out, errs := redirectTarget(a.streams.Out), redirectTarget(a.streams.Err); out != nil && out.Size() == 0 && errs == nil {

@@ -16,8 +16,9 @@ type Topic struct{ Name, Title string }
 // order returns the pages in reading order. Unlisted pages follow by name.
 func order() []string {
 	return []string{
-		"start", "runs", "systems", "ssh", "bigip", "selftest", "services", "teams", "passwords", "puppet", "puppetdb", "nodes", "masters", "upgrade",
-		"controller", "certificates", "access", "protections", "rotation", "snapshots", "etcd", "capacity", "artifacts", "recovery", "restore", "machines", "drift", "trouble", "lab",
+		"start", "runs", "systems", "ssh", "networks", "bigip", "selftest", "services", "teams", "passwords", "puppet", "puppetdb", "nodes", "masters", "upgrade",
+		"controller", "certificates", "access", "signon", "protections", "rotation", "snapshots", "etcd", "capacity", "artifacts", "registries", "offline",
+		"recovery", "restore", "machines", "drift", "trouble", "lab",
 	}
 }
 

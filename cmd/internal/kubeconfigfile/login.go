@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +27,7 @@ type Login struct {
 }
 
 // NewLogin parses a kubeconfig with exactly one cluster and one user, both with embedded
-// certificates.
+// certificates. The user may have a plugin instead.
 func NewLogin(name string, content []byte) (Login, error) {
 	config, err := clientcmd.Load(content)
 	if err != nil {
@@ -46,15 +47,18 @@ func NewLogin(name string, content []byte) (Login, error) {
 	if err != nil {
 		return Login{}, fmt.Errorf("the CA of %s: %w", name, err)
 	}
+	if l.ca = cas[0]; l.user.Exec != nil {
+		return l, nil
+	}
 	own, err := certificates(l.user.ClientCertificateData)
 	if err != nil {
 		return Login{}, fmt.Errorf("the certificate for %s: %w", name, err)
 	}
-	l.ca, l.until = cas[0], own[0].NotAfter
+	l.until = own[0].NotAfter
 	return l, nil
 }
 
-// Until returns when the user's certificate expires.
+// Until returns when the user's certificate expires, or the zero time for a user with a plugin.
 func (l Login) Until() time.Time { return l.until }
 
 // File returns a kubeconfig that contains only this login.
@@ -131,6 +135,9 @@ func (l Login) addTo(config *api.Config) {
 	cluster.CertificateAuthority, cluster.CertificateAuthorityData = "", l.cluster.CertificateAuthorityData
 	user.ClientCertificate, user.ClientCertificateData = "", l.user.ClientCertificateData
 	user.ClientKey, user.ClientKeyData = "", l.user.ClientKeyData
+	if l.user.Exec != nil {
+		user.Exec = l.user.Exec
+	}
 	context.Cluster, context.AuthInfo = l.Name, l.Name
 	config.Clusters[l.Name], config.AuthInfos[l.Name], config.Contexts[l.Name] = cluster, user, context
 }
@@ -152,6 +159,12 @@ func (l Login) clusterConflict(c *api.Cluster, dir string) string {
 
 // userConflict returns why u may belong to another cluster, or "". Expiry is not a conflict.
 func (l Login) userConflict(u *api.AuthInfo, dir string) string {
+	if plugin := l.user.Exec; plugin != nil {
+		if u.Exec == nil || !slices.Contains(u.Exec.Args, plugin.Args[0]) {
+			return "does not sign on through kubelogin"
+		}
+		return ""
+	}
 	certs, err := load(u.ClientCertificateData, u.ClientCertificate, dir)
 	if err != nil {
 		return fmt.Sprintf("may be of another cluster: its certificate is not known (%v)", err)

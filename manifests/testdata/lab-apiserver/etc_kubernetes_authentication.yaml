@@ -10,3 +10,20 @@ anonymous:
   - path: /livez
   - path: /readyz
   - path: /healthz
+jwt:
+- claimMappings:
+    groups:
+      claim: groups
+      prefix: 'oidc:corp:'
+    username:
+      claim: email
+      prefix: 'oidc:corp:'
+  claimValidationRules:
+  - claim: verified
+    requiredValue: "true"
+  issuer:
+    audiences:
+    - "123"
+    certificateAuthority: |
+      PEM
+    url: https://sso.example.net

@@ -1,3 +1,3 @@
-// Package artifacts is `drover artifacts lock`: it reads releases and images where hosts will get them, and pins their
-// digests in the lock file. It connects to no host.
+// Package artifacts is `drover artifacts lock`, `bundle` and `copy`: it reads releases and images where hosts would get
+// them, pins their digests in the lock file, and brings them into a file or a registry. It connects to no host.
 package artifacts

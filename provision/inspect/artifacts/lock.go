@@ -8,7 +8,7 @@ import (
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/artifact"
-	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
+	"github.com/droverctl/drover/provision/internal/core/desired"
 )
 
 // Options configure Lock.
@@ -30,18 +30,8 @@ func Lock(ctx context.Context, c *inventory.Cluster, o Options, onLocked func(co
 	if err != nil {
 		return err
 	}
-	from := artifact.NewFetcher(c, o.Cache)
-	releases := artifact.All(c)
-	for _, version := range o.Via {
-		other := *c
-		other.Kubernetes = version
-		for _, r := range artifact.All(&other) {
-			if !slices.Contains(releases, r) {
-				releases = append(releases, r)
-			}
-		}
-	}
-	lock, err := have.Extend(ctx, from, releases, o.Replace, func(r artifact.Release, digest string, published bool) {
+	from := online(c, o.Cache)
+	lock, err := have.Extend(ctx, from, releases(c, o.Via), o.Replace, func(r artifact.Release, digest string, published bool) {
 		onLocked(r.Component, r.Version, digest, published)
 	})
 	if err != nil {
@@ -54,18 +44,12 @@ func Lock(ctx context.Context, c *inventory.Cluster, o Options, onLocked func(co
 		lock.Images = nil
 		return lock.Write(c.Artifacts.Lock)
 	}
-	// Calico's manifest is needed to learn the names of Calico's images.
-	manifest, err := from.Small(ctx, artifact.CalicoManifest(c), lock)
+	images, err := desired.Images(ctx, from, lock)
 	if err != nil {
 		return err
 	}
-	release, err := calico.Split(manifest)
-	if err != nil {
-		return fmt.Errorf("calico: %w", err)
-	}
-	images := []string{artifact.PauseImage(c), artifact.CoreDNSImage(c)}
-	for _, image := range calico.Images(release) {
-		images = append(images, lock.CalicoImage(image))
+	for i := range images {
+		images[i], _, _ = strings.Cut(images[i], "@")
 	}
 	lock, unlocked := lock.ExtendImages(ctx, from, images, o.ReplaceImages, func(image, digest string) {
 		name := artifact.Untagged(image)
@@ -78,4 +62,26 @@ func Lock(ctx context.Context, c *inventory.Cluster, o Options, onLocked func(co
 		return fmt.Errorf("the releases are locked, but not all images; hosts pull images without a digest by tag:\n%w", unlocked)
 	}
 	return nil
+}
+
+// online returns a fetcher that asks mirrors and registries, also if the inventory has a bundle.
+func online(c *inventory.Cluster, cache string) artifact.Fetcher {
+	unbundled := *c
+	unbundled.Artifacts.Bundle = ""
+	return artifact.NewFetcher(&unbundled, cache)
+}
+
+// releases returns the releases of an inventory, and those of the further versions of Kubernetes in via.
+func releases(c *inventory.Cluster, via []string) []artifact.Release {
+	all := artifact.All(c)
+	for _, version := range via {
+		other := *c
+		other.Kubernetes = version
+		for _, r := range artifact.All(&other) {
+			if !slices.Contains(all, r) {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
@@ -45,14 +46,14 @@ const CapacityHeading = "capacity (`drover capacity` shows all checks)"
 var ErrCapacity = errors.New("not enough capacity")
 
 // PlanChecks returns the checks that a proposal lists. found is the observed state from which it was made, and r the
-// reader of that state.
-func PlanChecks(source observed.Source, r *observed.Reader, found assess.Result, p *operation.Proposal) (checks []PlanCheck) {
+// reader of that state. cache is the directory for downloads, or "".
+func PlanChecks(source observed.Source, r *observed.Reader, found assess.Result, p *operation.Proposal, cache string) (checks []PlanCheck) {
 	listed := p.Checks
 	if listed == nil {
 		listed = []operation.Check{operation.Capacity{}, operation.Preflight{}}
 	}
 	checker := func(c *inventory.Cluster) *planChecker {
-		k := &planChecker{Result: found, hosts: surveyor{source}, wanted: p.Wanted, pods: r.Pods}
+		k := &planChecker{Result: found, hosts: surveyor{source}, wanted: p.Wanted, pods: r.Pods, cache: cache}
 		k.Cluster, k.hosts.Cluster = c, c
 		return k
 	}
@@ -79,6 +80,7 @@ type planChecker struct {
 	hosts       surveyor
 	wanted      resource.Set
 	pods        func(context.Context) observed.Pods
+	cache       string
 	withoutRoom bool     // see operation.Capacity
 	mends       []string // see operation.Preflight
 
@@ -114,7 +116,11 @@ func (k *planChecker) preflight(ctx context.Context, p plan.Plan) (diag.Problems
 			in.NewBigIPs = append(in.NewBigIPs, f5.Name)
 		}
 	}
-	if in.Reach, err = k.hosts.reachable(ctx, seen, k.Unreachable, k.Kept.Passwords); err != nil {
+	var servers sync.WaitGroup
+	servers.Go(func() { in.Downloads = k.hosts.askDownloads(ctx, k.downloads(p), seen, k.cache) })
+	servers.Go(func() { in.Issuers = k.issuers(ctx, p) })
+	in.Reach, err = k.hosts.reachable(ctx, seen, k.Unreachable, k.Kept.Passwords)
+	if servers.Wait(); err != nil {
 		return nil, err
 	}
 	programs := map[string]string{} // the path of the Puppet agent, by host

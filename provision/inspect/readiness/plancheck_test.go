@@ -16,7 +16,7 @@ func TestChecksOfAProposal(t *testing.T) {
 		"capacity preflight": nil, "": operation.NoChecks(), "preflight": {operation.Preflight{Of: &inventory.Cluster{}}},
 	} {
 		var names []string
-		for _, check := range PlanChecks(observed.Source{}, &observed.Reader{}, assess.Result{}, &operation.Proposal{Checks: listed}) {
+		for _, check := range PlanChecks(observed.Source{}, &observed.Reader{}, assess.Result{}, &operation.Proposal{Checks: listed}, "") {
 			names = append(names, check.Name)
 		}
 		if got := strings.Join(names, " "); got != want {

@@ -62,6 +62,8 @@ func Preflight(ctx context.Context, c *inventory.Cluster, o fleet.Options) (Surv
 	}
 	v.Capacity = capacityOfNew(v)
 	in.ServicesLogins, in.ServicesWarnings = s.servicesLogins(ctx)
+	in.Downloads = s.askDownloads(ctx, downloadsOfNew(c, v.Facts), in.Facts, "")
+	in.Issuers = s.askIssuers(ctx, func(string) bool { return true })
 	var err error
 	if in.Reach, err = s.reachable(ctx, in.Facts, v.Unreachable, mayHavePassword(c, v.Facts)); err == nil {
 		in.Puppet, err = s.managedOnNewHosts(ctx, in.Facts)

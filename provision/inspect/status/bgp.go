@@ -231,6 +231,9 @@ func (o *Observation) bigIP(ctx context.Context, b inventory.BigIP, nodes map[st
 		out.Findings = append(out.Findings, BGPFinding{string(f.Kind), f.Host, f.Text})
 	}
 	for _, h := range o.Cluster.Hosts() {
+		if !b.Near(h.Address) {
+			continue
+		}
 		session := BGPSession{Host: h.Name, Why: nodes[h.Name].why}
 		if session.Why == "" {
 			session.AtHost = find(nodes[h.Name].sessions, b.PeerAddress)

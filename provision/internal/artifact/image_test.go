@@ -29,7 +29,7 @@ func TestImagesAreLocked(t *testing.T) {
 	var mu sync.Mutex // images are asked for at the same time
 	images := registry.New(registry.Logger(log.New(io.Discard, "", 0)))
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodGet {
+		if r.Method == http.MethodGet || r.Method == http.MethodHead {
 			mu.Lock()
 			asked[r.URL.Query().Get("ns")] = true
 			mu.Unlock()

@@ -141,7 +141,7 @@ func (l Lock) Extend(ctx context.Context, f Fetcher, releases []Release, replace
 	for i, r := range releases {
 		g.Go(func() error {
 			h := sha256.New()
-			if err := f.fetch(ctx, URL(f.Cluster, r), h); err != nil {
+			if err := f.fetch(ctx, ReleaseDownload(f.Cluster, r), h); err != nil {
 				return err
 			}
 			digests[i] = "sha256:" + hex.EncodeToString(h.Sum(nil))
@@ -181,7 +181,7 @@ func (f Fetcher) listed(ctx context.Context, r Release) (sum string, own bool) {
 	}
 	f.Client = &client
 	var content limitedBuffer
-	if r.sums() == "" || f.fetch(ctx, URL(f.Cluster, Release{Path: r.sums()}), &content) != nil {
+	if r.sums() == "" || f.fetch(ctx, ReleaseDownload(f.Cluster, Release{Path: r.sums()}), &content) != nil {
 		return "", false
 	}
 	for line := range strings.Lines(string(content.bytes)) {
@@ -204,7 +204,7 @@ func (e *DigestError) Error() string {
 }
 
 // Small returns the verified content of a release that fits into memory, such as a manifest, from
-// the cache or the mirror.
+// the cache, the bundle or the mirror.
 func (f Fetcher) Small(ctx context.Context, r Release, lock Lock) ([]byte, error) {
 	want := lock.Files[r.Path]
 	cached := filepath.Join(f.Cache, strings.ReplaceAll(want, ":", "-"))
@@ -214,11 +214,8 @@ func (f Fetcher) Small(ctx context.Context, r Release, lock Lock) ([]byte, error
 		}
 	}
 	var content limitedBuffer
-	if err := f.fetch(ctx, URL(f.Cluster, r), &content); err != nil {
+	if err := f.Release(ctx, ReleaseDownload(f.Cluster, r), want, &content); err != nil {
 		return nil, err
-	}
-	if have := host.Digest(content.bytes); have != want {
-		return nil, &DigestError{URL(f.Cluster, r), want, have}
 	}
 	if f.Cache != "" {
 		// If the cache cannot be written, the release is downloaded again the next time.
@@ -251,29 +248,40 @@ func (a *arrivals) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// fetch downloads url and writes the body to to. It does not verify a digest.
-func (f Fetcher) fetch(ctx context.Context, url string, to io.Writer) error {
-	var data arrivals
+// whileArriving returns a context that ends when nothing was written to data for stallLimit.
+func whileArriving(ctx context.Context) (_ context.Context, data *arrivals, _ context.CancelFunc) {
+	data = new(arrivals)
 	ctx, cancel := wait.While(ctx, wait.Stretch(ctx, stallLimit), func(context.Context) bool { return data.Swap(false) })
+	return ctx, data, cancel
+}
+
+// fetch downloads a release and writes it to to. It does not verify a digest.
+func (f Fetcher) fetch(ctx context.Context, d Download, to io.Writer) error {
+	ctx, data, cancel := whileArriving(ctx)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return err
-	}
-	resp, err := f.Client.Do(req)
-	if err != nil {
-		return fmt.Errorf("fetch: %w", err)
+	resp, failure := f.request(ctx, http.MethodGet, d)
+	if failure != nil {
+		return failure
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("fetch %s: %s", url, resp.Status)
-	}
-	n, err := io.Copy(to, io.TeeReader(resp.Body, &data))
+	n, err := io.Copy(to, io.TeeReader(resp.Body, data))
 	if err != nil {
-		return fmt.Errorf("fetch %s: %w", url, err)
+		return fmt.Errorf("fetch %s: %w", d.URL, err)
 	}
 	if resp.ContentLength >= 0 && n != resp.ContentLength {
-		return fmt.Errorf("fetch %s: received %d of %d bytes", url, n, resp.ContentLength)
+		return fmt.Errorf("fetch %s: received %d of %d bytes", d.URL, n, resp.ContentLength)
+	}
+	return nil
+}
+
+// verified is like fetch, but returns a *DigestError if the release has another digest.
+func (f Fetcher) verified(ctx context.Context, d Download, digest string, to io.Writer) error {
+	h := sha256.New()
+	if err := f.fetch(ctx, d, io.MultiWriter(to, h)); err != nil {
+		return err
+	}
+	if have := "sha256:" + hex.EncodeToString(h.Sum(nil)); have != digest {
+		return &DigestError{d.URL, digest, have}
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func TestADownloadGoesOnWhileDataArrives(t *testing.T) {
 		f := NewFetcher(&inventory.Cluster{}, "")
 		f.Client.Transport = trickle{}
 		var got strings.Builder
-		if err := f.fetch(t.Context(), "http://mirror/x", &got); got.Len() != 60 || !errors.Is(err, context.DeadlineExceeded) {
+		if err := f.fetch(t.Context(), Download{URL: "http://mirror/x"}, &got); got.Len() != 60 || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%d bytes, %v", got.Len(), err)
 		}
 	})

@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -8,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"sync"
 
 	"github.com/droverctl/drover/provision/host"
@@ -34,6 +34,7 @@ type storedRelease struct {
 	done chan struct{} // closed when the other fields are final
 	file *os.File
 	size int64
+	sum  string // 64 hexadecimal digits
 	err  error
 }
 
@@ -44,8 +45,18 @@ func NewStore(f Fetcher) *Store {
 
 // Send uploads a release to a file on a host, which verifies it. digest is "sha256:" and 64
 // hexadecimal digits.
-func (s *Store) Send(ctx context.Context, h host.Writer, url, digest, path string) error {
-	f, err := s.get(ctx, url, digest)
+func (s *Store) Send(ctx context.Context, h host.Writer, d Download, digest, path string) error {
+	return s.send(ctx, h, d.URL, digest, path, func(to io.Writer) error { return s.fetcher.Release(ctx, d, digest, to) })
+}
+
+// SendImage uploads an image of the bundle to a file on a host; see Fetcher.BundledImage.
+func (s *Store) SendImage(ctx context.Context, h host.Writer, image, path string) error {
+	return s.send(ctx, h, image, "", path, func(to io.Writer) error { return s.fetcher.BundledImage(image, to) })
+}
+
+// send uploads what write writes. name and digest identify that.
+func (s *Store) send(ctx context.Context, h host.Writer, name, digest, path string, write func(io.Writer) error) error {
+	f, err := s.get(ctx, name, digest, write)
 	if err != nil {
 		return fmt.Errorf("%s: %w", h.Name(), err)
 	}
@@ -56,10 +67,10 @@ func (s *Store) Send(ctx context.Context, h host.Writer, url, digest, path strin
 		case place <- struct{}{}:
 			defer func() { <-place }()
 		case <-ctx.Done():
-			return fmt.Errorf("%s: waiting to send %s: %w", h.Name(), url, context.Cause(ctx))
+			return fmt.Errorf("%s: waiting to send %s: %w", h.Name(), name, context.Cause(ctx))
 		}
 	}
-	content := host.Content{ReaderAt: f.file, Size: f.size, SHA256: strings.TrimPrefix(digest, "sha256:")}
+	content := host.Content{ReaderAt: f.file, Size: f.size, SHA256: f.sum}
 	return h.Upload(ctx, path, content, host.FileMeta{Mode: 0o600})
 }
 
@@ -73,9 +84,9 @@ func (s *Store) hostSlot(name string) chan struct{} {
 }
 
 // get returns a release. The first caller downloads it; the others wait and get the same result or error.
-func (s *Store) get(ctx context.Context, url, digest string) (*storedRelease, error) {
+func (s *Store) get(ctx context.Context, name, digest string, write func(io.Writer) error) (*storedRelease, error) {
 	s.mu.Lock()
-	key := url + " " + digest
+	key := name + " " + digest
 	f, there := s.files[key]
 	if !there {
 		f = &storedRelease{done: make(chan struct{})}
@@ -84,7 +95,7 @@ func (s *Store) get(ctx context.Context, url, digest string) (*storedRelease, er
 	s.mu.Unlock()
 	if !there {
 		for try := 1; ; try++ { // retry like hosts that download by themselves
-			f.file, f.size, f.err = s.fetcher.download(ctx, url, digest)
+			f.err = f.keep(name, write)
 			if f.err == nil || try == 3 || ctx.Err() != nil || errors.As(f.err, new(*DigestError)) {
 				break
 			}
@@ -95,7 +106,7 @@ func (s *Store) get(ctx context.Context, url, digest string) (*storedRelease, er
 	case <-f.done:
 		return f, f.err
 	case <-ctx.Done():
-		return nil, fmt.Errorf("waiting for %s: %w", url, context.Cause(ctx))
+		return nil, fmt.Errorf("waiting for %s: %w", name, context.Cause(ctx))
 	}
 }
 
@@ -113,16 +124,12 @@ func (s *Store) Close() error {
 	return errors.Join(errs...)
 }
 
-// download downloads a release into an unlinked file, which disappears when this process ends. It does
+// keep stores what write writes in an unlinked file, which disappears when this process ends. It does
 // not use /tmp, which is often in memory.
-func (f Fetcher) download(ctx context.Context, url, digest string) (_ *os.File, size int64, err error) {
-	dir := os.Getenv("TMPDIR")
-	if dir == "" {
-		dir = "/var/tmp"
-	}
-	file, err := os.CreateTemp(dir, "drover-release-")
+func (r *storedRelease) keep(name string, write func(io.Writer) error) (err error) {
+	file, err := os.CreateTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "drover-release-")
 	if err != nil {
-		return nil, 0, fmt.Errorf("keeping %s: %w", url, err)
+		return fmt.Errorf("keeping %s: %w", name, err)
 	}
 	defer func() {
 		if err != nil {
@@ -130,15 +137,14 @@ func (f Fetcher) download(ctx context.Context, url, digest string) (_ *os.File, 
 		}
 	}()
 	if err := os.Remove(file.Name()); err != nil {
-		return nil, 0, fmt.Errorf("keeping %s: %w", url, err)
+		return fmt.Errorf("keeping %s: %w", name, err)
 	}
 	h := sha256.New()
-	if err := f.fetch(ctx, url, io.MultiWriter(file, h)); err != nil {
-		return nil, 0, err
+	if err := write(io.MultiWriter(file, h)); err != nil {
+		return err
 	}
-	if have := "sha256:" + hex.EncodeToString(h.Sum(nil)); have != digest {
-		return nil, 0, &DigestError{url, digest, have}
+	if r.size, err = file.Seek(0, io.SeekCurrent); err == nil {
+		r.file, r.sum = file, hex.EncodeToString(h.Sum(nil))
 	}
-	size, err = file.Seek(0, io.SeekCurrent)
-	return file, size, err
+	return err
 }

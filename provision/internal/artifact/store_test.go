@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/sim/hosttest"
 )
@@ -26,7 +27,7 @@ func mirror(t *testing.T, text string) (*Store, string, *atomic.Int64) {
 		asked.Add(1)
 		fmt.Fprint(w, text)
 	}))
-	s := NewStore(Fetcher{Client: srv.Client()})
+	s := NewStore(Fetcher{Client: srv.Client(), Cluster: &inventory.Cluster{}})
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			t.Error(err)
@@ -68,7 +69,7 @@ func TestStoreSendsToMany(t *testing.T) {
 		hosts = append(hosts, b)
 		for _, name := range []string{"kubelet", "kube-proxy"} {
 			wg.Go(func() {
-				if err := s.Send(context.Background(), b, url+"/"+name, digestOf("kubelet"), "/opt/"+name); err != nil {
+				if err := s.Send(context.Background(), b, Download{URL: url + "/" + name}, digestOf("kubelet"), "/opt/"+name); err != nil {
 					t.Error(err)
 				}
 			})
@@ -96,7 +97,7 @@ func TestStoreRefusesAnotherDigest(t *testing.T) {
 	s, url, asked := mirror(t, "evil")
 	for _, name := range []string{"node-1", "node-2"} {
 		h := hosttest.New(t, name)
-		err := s.Send(context.Background(), h, url+"/kubelet", digestOf("good"), "/opt/kubelet")
+		err := s.Send(context.Background(), h, Download{URL: url + "/kubelet"}, digestOf("good"), "/opt/kubelet")
 		var e *DigestError
 		if !errors.As(err, &e) || !strings.Contains(err.Error(), name) || e.Have != digestOf("evil") {
 			t.Errorf("%v", err)
@@ -118,7 +119,7 @@ func TestStoreIsCancelled(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
-	err := s.Send(ctx, hosttest.New(t, "node-1"), url, digestOf("kubelet"), "/opt/kubelet")
+	err := s.Send(ctx, hosttest.New(t, "node-1"), Download{URL: url}, digestOf("kubelet"), "/opt/kubelet")
 	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "node-1") {
 		t.Error(err)
 	}

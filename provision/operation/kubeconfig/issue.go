@@ -2,12 +2,16 @@ package kubeconfig
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
 	"sync"
 	"time"
+
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/identity"
@@ -58,15 +62,44 @@ func Issue(ctx context.Context, c *inventory.Cluster, r Request, o fleet.Options
 			return nil, err
 		}
 	}
-	server := c.API.Endpoint
-	if server == "" {
-		ready := readyMaster(ctx, s.api, s.masters, s.unreachable, o.Warn)
-		server = netip.AddrPortFrom(ready.Address, uint16(c.API.Port)).String() //nolint:gosec // a validated port
-	}
 	return pki.Kubeconfig{
-		Cluster: c.Name, Server: "https://" + server, User: r.Name,
+		Cluster: c.Name, Server: s.server(ctx, c, o.Warn), User: r.Name,
 		CA: s.api.Bundle.Trusted(pki.ClusterCA), Cert: cert, Key: key,
 	}.File()
+}
+
+// SignOn returns a kubeconfig without a secret, whose user signs on at a provider through kubelogin. It writes nothing to
+// the cluster, and needs no API.
+func SignOn(ctx context.Context, c *inventory.Cluster, provider inventory.OIDC, o fleet.Options) ([]byte, error) {
+	s, err := connectSigner(ctx, c, o)
+	if err != nil {
+		return nil, err
+	}
+	defer s.close()
+	plugin := &clientcmdapi.ExecConfig{
+		APIVersion: "client.authentication.k8s.io/v1", InteractiveMode: clientcmdapi.IfAvailableExecInteractiveMode,
+		Command: "kubectl", Args: []string{"oidc-login", "get-token", "--oidc-issuer-url=" + provider.Issuer, "--oidc-client-id=" + provider.ClientID},
+		InstallHint: "This kubeconfig needs kubectl and its plugin kubelogin: kubectl krew install oidc-login",
+	}
+	for _, scope := range provider.Scopes {
+		plugin.Args = append(plugin.Args, "--oidc-extra-scope="+scope)
+	}
+	if provider.CA != "" {
+		plugin.Args = append(plugin.Args, "--certificate-authority-data="+base64.StdEncoding.EncodeToString([]byte(provider.CA)))
+	}
+	return clientcmd.Write(clientcmdapi.Config{
+		Clusters:  map[string]*clientcmdapi.Cluster{c.Name: {Server: s.server(ctx, c, o.Warn), CertificateAuthorityData: s.api.Bundle.Trusted(pki.ClusterCA)}},
+		AuthInfos: map[string]*clientcmdapi.AuthInfo{provider.Name: {Exec: plugin}},
+	})
+}
+
+// server returns the URL of the inventory's API endpoint, or else that of the first master whose API server is ready.
+func (s signer) server(ctx context.Context, c *inventory.Cluster, warn func(string)) string {
+	if c.API.Endpoint != "" {
+		return "https://" + c.API.Endpoint
+	}
+	ready := readyMaster(ctx, s.api, s.masters, s.unreachable, warn)
+	return "https://" + netip.AddrPortFrom(ready.Address, uint16(c.API.Port)).String() //nolint:gosec // a validated port
 }
 
 // signer has the cluster's CAs, and reaches its API through the masters that answered.

@@ -265,7 +265,7 @@ func (r *removing) warnOfRemoval() {
 				netip.AddrPortFrom(n.Address, uint16(r.in.Cluster.API.Port)), n.Name)) //nolint:gosec // a validated port
 		}
 		for _, f5 := range r.in.Cluster.BigIPs {
-			if f5.Manage == inventory.ManageManual && n.Address.IsValid() && n.LeavesAddress() {
+			if f5.Manage == inventory.ManageManual && n.Address.IsValid() && f5.Near(n.Address) && n.LeavesAddress() {
 				r.p.Warnings = append(r.p.Warnings, fmt.Sprintf("%s is configured manually. After %s is removed, enter: router bgp %d, no neighbor %s peer-group %s",
 					f5.Name, n.Name, f5.ASNumber, n.Address, bgp.New(r.in.Cluster, f5).Group()))
 			}

@@ -34,6 +34,8 @@ type Host struct {
 	Trouble
 	// LocalServices is the number of Services whose own addresses it announces to the BIG-IPs.
 	LocalServices atomic.Int32
+	// NoMirror means that it reaches no mirror and no registry when it tries them.
+	NoMirror atomic.Bool
 	// Firewall is what others have done to its rules.
 	Firewall Firewall
 
@@ -141,6 +143,8 @@ func newHost(f *Fleet, name, address string, master bool) *Host {
 	m.Handle("drover-address", h.showAddress)
 	m.Handle(manifests.ControllerProgram, h.askThrough)
 	m.Handle("drover-pull", func(*hosttest.State, hosttest.Call) host.Result { return host.Result{} })
+	m.HandleScript("# drover ask", h.ask)
+	m.HandleScript("# drover images", pinImage)
 	m.Handle("drover-join", h.join)
 	m.Handle("drover-relink", relink)
 	m.Handle("drover-certificate", firstCertificate)

@@ -163,6 +163,9 @@ func printFile(out *strings.Builder, name string, f hosttest.File) {
 	if !large(name) {
 		fmt.Fprintf(out, "%s  %s\n", digest(f.Content), name)
 	}
+	if strings.HasSuffix(name, "/hosts.toml") && strings.Contains(f.Content, manifests.Written) {
+		fmt.Fprintf(out, "%s\x00%s\n", name, manifests.Written)
+	}
 	if strings.HasSuffix(name, ".crt") || strings.HasSuffix(name, ".drover") || strings.HasSuffix(name, "/haproxy.cfg") || strings.HasSuffix(name, "/drover.json") ||
 		name == manifests.ControllerUnitPath {
 		for line := range strings.Lines(f.Content) {

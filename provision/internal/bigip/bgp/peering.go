@@ -79,6 +79,7 @@ func New(c *inventory.Cluster, b inventory.BigIP) Peering {
 	for _, h := range c.KubeNodes {
 		p.Neighbors = append(p.Neighbors, Neighbor{Name: h.Name, Address: h.Address, Services: true})
 	}
+	p.Neighbors = slices.DeleteFunc(p.Neighbors, func(n Neighbor) bool { return !b.Near(n.Address) })
 	return p
 }
 

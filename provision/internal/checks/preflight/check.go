@@ -29,7 +29,9 @@ type Inputs struct {
 	ServicesLogins map[string]error
 	// ServicesWarnings holds, by name, what is amiss with BIG-IPs that could be read.
 	ServicesWarnings map[string][]string
-	Now              time.Time
+	// Downloads and Issuers are the requests to mirrors, registries and sign-on providers that have failed.
+	Downloads, Issuers []Failure
+	Now                time.Time
 	// Starts reports whether the plan starts or restarts a unit on a host. It is nil if there is no plan.
 	Starts func(host, unit string) bool
 	// MovesRules reports whether the plan moves Calico's rules on a host out of legacy iptables. It may be nil.
@@ -93,6 +95,7 @@ var checks = []struct {
 	{"hostname-twice", hostnameTwice},
 	{"address-absent", each(addressAbsent)},
 	{gatewayCheck, behindGateway},
+	{"bigip-subnet", bigIPSubnet},
 	{"mtu-differs", mtuDiffers},
 	{"network-overlap", each(networkOverlap)},
 	{"return-path", each(returnPath)},
@@ -114,6 +117,8 @@ var checks = []struct {
 	{"ca-ends", caExpiry},
 	{"bgp-password", bgpPassword},
 	{"services-login", servicesLogin},
+	{"download-fails", func(r checkInput) diag.Problems { return r.failures("download-fails", r.Downloads) }},
+	{"oidc-issuer", func(r checkInput) diag.Problems { return r.failures("oidc-issuer", r.Issuers) }},
 }
 
 // each turns a check of one host into a check of all hosts.

@@ -24,12 +24,13 @@ type world struct {
 	f map[string]hostfacts.Facts
 	// How links end that do not come about, by "FROM TO PORT", and hosts that could
 	// not be asked; else all is well.
-	outcomes   map[string]Outcome
-	mute, deaf map[string]string
-	forbids    map[string]bool // hosts whose sshd forwards nothing
-	a          map[string][]pki.Description
-	p          map[string]Puppet
-	logins     map[string]error
+	outcomes           map[string]Outcome
+	mute, deaf         map[string]string
+	forbids            map[string]bool // hosts whose sshd forwards nothing
+	a                  map[string][]pki.Description
+	p                  map[string]Puppet
+	logins             map[string]error
+	downloads, issuers []Failure
 }
 
 // well is a master and two nodes, bare, on which nothing stands in the way.
@@ -128,7 +129,8 @@ func (w *world) check() diag.Problems {
 		}
 		reach.Attempts = append(reach.Attempts, a)
 	}
-	return Check(Inputs{Cluster: w.c, Facts: w.f, Authorities: w.a, Puppet: w.p, Reach: reach, NewBigIPs: []string{"new"}, ServicesLogins: w.logins, Now: today()})
+	return Check(Inputs{Cluster: w.c, Facts: w.f, Authorities: w.a, Puppet: w.p, Reach: reach, NewBigIPs: []string{"new"}, ServicesLogins: w.logins,
+		Downloads: w.downloads, Issuers: w.issuers, Now: today()})
 }
 
 // bigIP adds one.

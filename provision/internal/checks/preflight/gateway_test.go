@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -17,6 +18,17 @@ func (w *world) far(name string) {
 			w.routes(h.Name, fmt.Sprint(far.Address, " via 10.90.0.1 dev eth0"))
 		}
 	}
+}
+
+// farBigIP adds a BIG-IP that n2 reaches through a gateway. Its subnets are those of the named hosts.
+func (w *world) farBigIP(members inventory.Members, near ...string) {
+	f5 := inventory.BigIP{Name: "f5-far", PeerAddress: netip.MustParseAddr("10.90.0.9"), NoPassword: true, Services: &inventory.Services{Members: members}}
+	for _, name := range near {
+		h, _ := w.c.Host(name)
+		f5.Subnets = append(f5.Subnets, netip.PrefixFrom(h.Address, 32))
+	}
+	w.c.BigIPs = append(w.c.BigIPs, f5)
+	w.routes("n2", "10.90.0.9 via 10.90.0.1 dev eth0")
 }
 
 func TestWhomAGatewayStops(t *testing.T) {

@@ -182,7 +182,7 @@ func (l *links) bigIPs() {
 			kind = Signed
 		}
 		for _, h := range l.hosts {
-			if l.joins(h) {
+			if l.joins(h) && b.Near(h.Address) {
 				l.out = append(l.out, Link{
 					From: h.Name, To: b.Name, At: netip.AddrPortFrom(b.PeerAddress, bgp.Port), For: "BGP",
 					Required: b.Manage == inventory.ManageSSH, Listener: kind,

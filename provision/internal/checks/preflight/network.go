@@ -130,8 +130,10 @@ func routed(t hostfacts.Route) string {
 	return "a route"
 }
 
-// isCalicoInterface reports whether Calico created the interface for a pod.
-func isCalicoInterface(name string) bool { return strings.HasPrefix(name, "cali") }
+// isCalicoInterface reports whether Calico created the interface, for a pod or as its tunnel.
+func isCalicoInterface(name string) bool {
+	return strings.HasPrefix(name, "cali") || name == "vxlan.calico"
+}
 
 // dnsBroken reports an /etc/resolv.conf that pods cannot use, unless the kubelet is configured to use another file. It
 // also reports required names that the host cannot resolve.
@@ -180,8 +182,12 @@ func Names(c *inventory.Cluster) []string {
 		}
 	}
 	add(c.API.Endpoint)
-	add(c.Artifacts.Registry)
-	if c.Artifacts.Pull == inventory.PullHosts {
+	for _, r := range c.AllRegistries() {
+		if r.Mirror != "" && c.Artifacts.Bundle == "" {
+			add(r.Host())
+		}
+	}
+	if !c.Artifacts.Sent() {
 		_, host, _ := strings.Cut(c.Artifacts.Mirror, "://")
 		host, _, _ = strings.Cut(host, "/")
 		add(host)

@@ -268,6 +268,32 @@ func rows(nginx hostfacts.Listener) map[string]row {
 			change: func(w *world) { w.far("n2"); w.member("m1"); w.member("n1"); w.member("n2") },
 			want:   []string{"WARN behind-gateway n2: it reaches m1 through the gateway 10.90.0.1: its pods are cut off unless that routes the pods' network"},
 		},
+		"a far host with VXLAN": {change: func(w *world) { w.far("n2"); w.c.Calico.Encapsulation = inventory.EncapsulationVXLAN }},
+		"a BIG-IP behind a gateway": {
+			change: func(w *world) { w.farBigIP(inventory.MembersNodes) },
+			want:   []string{"FAIL bigip-subnet n2: it reaches f5-far through the gateway 10.90.0.1, so that BIG-IP cannot route to its pods"},
+		},
+		"far nodes as members": {change: func(w *world) { w.farBigIP(inventory.MembersNodes, "m1", "n1") }},
+		"far pods as members": {
+			change: func(w *world) { w.farBigIP(inventory.MembersPods, "m1", "n1") },
+			want:   []string{"FAIL bigip-subnet n2: f5-far has no address in its subnet, so its pods cannot be members of that BIG-IP's pools"},
+		},
+		"a self IP in each subnet": {change: func(w *world) { w.farBigIP(inventory.MembersPods, "m1", "n1", "n2") }},
+		"a wrong login": {
+			change: func(w *world) {
+				for _, h := range []string{"n1", "n2"} {
+					w.downloads = append(w.downloads, Failure{Host: h, Cause: "401", Text: "harbor.example.net answers 401 Unauthorized for the login: authentication required",
+						Fix: `correct the login in the block registry "harbor.example.net"`})
+				}
+			},
+			want: []string{"FAIL download-fails n1: harbor.example.net answers 401 Unauthorized for the login: authentication required (also from n2)"},
+		},
+		"another issuer": {
+			change: func(w *world) {
+				w.issuers = []Failure{{Host: "m1", Text: `the provider of oidc "corp" calls itself "https://sso.example.net/"`, Fix: "write that as the issuer, to the letter"}}
+			},
+			want: []string{`FAIL oidc-issuer m1: the provider of oidc "corp" calls itself "https://sso.example.net/"`},
+		},
 		"MTUs": {
 			change: func(w *world) { w.on("n1", func(f *hostfacts.Facts) { f.Interfaces[1].MTU = 9000 }) },
 			want:   []string{"WARN mtu-differs n1: its interface eth0 has an MTU of 9000, where most hosts have 1500: large packets between them may be dropped silently"},

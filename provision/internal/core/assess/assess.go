@@ -169,6 +169,7 @@ func (a *assessor) warn() {
 	warnOfMoves(&a.Result)
 	a.warnOfExcluded()
 	a.warnOfPeerings()
+	a.warnOfRegistries()
 	warnOfRotations(&a.Result)
 	a.findFaults()
 }

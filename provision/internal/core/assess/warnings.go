@@ -3,11 +3,13 @@ package assess
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/fleet/history"
+	"github.com/droverctl/drover/provision/listing"
 )
 
 // warnOfCluster turns failures to observe the cluster into warnings: it could not be identified (State.Err), its
@@ -49,6 +51,23 @@ func (a *assessor) warnOfExcluded() {
 		}
 		a.Warnings = append(a.Warnings, fmt.Sprintf("%s has an unfinished removal: it is %s. `drover node uncordon %[1]s` has it serve again, `drover node remove %[1]s` goes on",
 			m.Name, m.Excluded()))
+	}
+}
+
+// warnOfRegistries warns of registries for which hosts have drover's settings, and the inventory has none. They stay:
+// a file of the inventory that is missing must not send pulls to the internet.
+func (a *assessor) warnOfRegistries() {
+	named, hosts := a.Cluster.AllRegistries(), map[string][]string{}
+	for _, h := range a.Cluster.Hosts() {
+		for _, name := range a.State.Probes[h.Name].Registries() {
+			if !slices.ContainsFunc(named, func(r inventory.Registry) bool { return r.Name == name }) {
+				hosts[name] = append(hosts[name], h.Name)
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(hosts)) {
+		a.Warnings = append(a.Warnings, fmt.Sprintf("the inventory no longer has settings for the registry %s, and those on %s stay: write them again, or take them away with registry %[1]q {}",
+			name, listing.Short(hosts[name], 3)))
 	}
 }
 

@@ -11,11 +11,8 @@ import (
 //go:embed cri.sh
 var criScript host.Code
 
-// ctr is containerd's client on a host.
-const ctr = resource.OptDir + "/containerd/current/bin/ctr"
-
 // criLoads returns the script that runs after containerd starts. It fails if the kubelet cannot use it.
 func criLoads() host.Code {
 	const fix = diag.FixLabel + "check the files in /etc/containerd/conf.d, which override the configuration of drover"
-	return host.Header("cri", [][2]string{{"ctr", ctr}, {"fix", fix}}...) + criScript
+	return host.Header("cri", [][2]string{{"ctr", resource.Ctr}, {"fix", fix}}...) + criScript
 }

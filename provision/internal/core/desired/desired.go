@@ -41,6 +41,10 @@ type builder struct {
 	versions map[string]string
 	// the objects of Calico's release, and those that configure it
 	release, network []*unstructured.Unstructured
+	// the cluster's images, and the resources that bring them to hosts before pods need them
+	images   []string
+	imported []plan.ID
+	mirror   *inventory.Access // of the releases
 }
 
 func newBuilder(in Inputs) *builder {
@@ -49,6 +53,9 @@ func newBuilder(in Inputs) *builder {
 	}
 	if in.HostServices == nil {
 		in.HostServices = func(string) hostservices.Found { return hostservices.Found{} }
+	}
+	if in.Runtime == nil {
+		in.Runtime = func(string) Runtime { return Runtime{} }
 	}
 	return &builder{Inputs: in, rendered: renderings{}, versions: map[string]string{}, wants: map[string]plan.State{}}
 }
@@ -182,7 +189,7 @@ func (b *builder) all(h inventory.Host) error {
 	if err != nil {
 		return err
 	}
-	runtime, err := b.containerd(h, system)
+	runtime, err := b.runtime(h, system)
 	if err != nil {
 		return err
 	}
@@ -191,7 +198,7 @@ func (b *builder) all(h inventory.Host) error {
 			return err
 		}
 	}
-	return b.node(h, append(append(system, balancer...), runtime))
+	return b.node(h, slices.Concat(system, balancer, runtime))
 }
 
 // files adds rendered files. The returned items can be inputs of a unit, which restarts when an input changes.

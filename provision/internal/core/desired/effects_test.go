@@ -56,6 +56,20 @@ var others = map[string]string{
 	"scheduler.extra_args":              `{ v = 2 }`,
 	"coredns.version":                   `"1.14.6"`,
 	"coredns.replicas":                  `3`,
+	"coredns.forwarders":                `["10.20.0.53"]`,
+	"coredns.hosts":                     `{ "db.example.net" = "10.20.5.7" }`,
+	"calico.keep_source":                `["10.20.0.0/16"]`,
+	"artifacts.bundle":                  `"prod1.bundle"`,
+	"registry.mirror":                   `"https://harbor.example.net/hub"`,
+	"registry.token":                    `"a-token"`,
+	"oidc.issuer":                       `"https://other.example.net"`,
+	"oidc.client_id":                    `"other"`,
+	"oidc.ca":                           `file("../../../../inventory/testdata/bigip.crt")`,
+	"oidc.username_claim":               `"email"`,
+	"oidc.groups_claim":                 `"roles"`,
+	"oidc.required_claims":              `{ hd = "example.net" }`,
+	"oidc.roles":                        `{ developers = "view" }`,
+	"bigip.subnets":                     `["10.90.0.0/28"]`,
 	"calico.version":                    `"3.30.2"`,
 	"calico.as_number":                  `64513`,
 	"calico.max_blocks_per_host":        `2`,
@@ -132,9 +146,14 @@ func reads(t *testing.T, in Inputs, attribute, value string) map[string]string {
 		}
 		blocks[path[0]] += line
 	}
+	for name, usual := range map[string]string{"issuer": "https://sso.example.net", "client_id": "kubernetes"} {
+		if attribute != "oidc."+name {
+			blocks["oidc"] += fmt.Sprintf("%s = %q\n", name, usual)
+		}
+	}
 	var text strings.Builder
 	for kind, lines := range blocks {
-		label := map[string]string{"cluster": `"one"`, "kube_master": `"m1"`, "kube_node": `"n1"`, "bigip": `"f5-a"`}[kind]
+		label := map[string]string{"cluster": `"one"`, "kube_master": `"m1"`, "kube_node": `"n1"`, "bigip": `"f5-a"`, "oidc": `"corp"`, "registry": `"docker.io"`}[kind]
 		fmt.Fprintf(&text, "%s %s {\n%s}\n", kind, label, lines)
 	}
 	const name = "inventory.hcl"

@@ -23,7 +23,7 @@ func runtimeOf(t *testing.T, pause string, images map[string]string) (config res
 	c := &inventory.Cluster{}
 	c.Pause.Version = pause
 	b := newBuilder(Inputs{Cluster: c, Lock: artifact.Lock{Images: images}})
-	if _, err := b.containerd(inventory.Host{Name: "n"}, nil); err != nil {
+	if err := b.containerd(inventory.Host{Name: "n"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range b.out {

@@ -55,6 +55,8 @@ type Inputs struct {
 	Machine func(name string) (cores int, memory int64)
 	// HostServices returns the services of a host's own system. If it is nil, hosts have none.
 	HostServices func(name string) hostservices.Found
+	// Runtime returns what a host's containerd has. If it is nil, none runs.
+	Runtime func(name string) Runtime
 	// Run returns the ID of the current run, which is written to hosts. It may be nil, and returns
 	// "" until the run has an ID.
 	Run func() string

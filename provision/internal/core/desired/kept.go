@@ -52,7 +52,7 @@ func (k Kept) Peering(c *inventory.Cluster, f5 inventory.BigIP) bgp.Peering {
 		p.Auth = bgp.Auth{}
 	}
 	for _, m := range k.Members {
-		if notInInventory(c, m) {
+		if notInInventory(c, m) && f5.Near(m.Address) {
 			p.Neighbors = append(p.Neighbors, bgp.Neighbor{Name: m.Name, Address: m.Address, Services: !m.Master, Kept: true})
 		}
 	}

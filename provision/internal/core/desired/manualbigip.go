@@ -24,7 +24,9 @@ import (
 // on the hosts. No other change depends on these steps, so a late configuration delays nothing else.
 func (b *builder) manualBigIP(f5 inventory.BigIP) {
 	for _, h := range b.hosts(b.Cluster.Hosts()) {
-		b.add(b.session(h, f5, []plan.ID{resource.GateID(gateWorkloads)}))
+		if f5.Near(h.Address) {
+			b.add(b.session(h, f5, []plan.ID{resource.GateID(gateWorkloads)}))
+		}
 	}
 }
 

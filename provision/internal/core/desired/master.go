@@ -78,6 +78,7 @@ func (b *builder) apiServer(h inventory.Host) error {
 	server := manifests.APIServer{
 		Service: b.serviceOf(h, "kube-apiserver", b.Cluster.APIServer.ExtraArgs), Address: h.Address, ServiceCIDR: b.Cluster.ServiceCIDR,
 		EtcdServers: []string{"https://" + netip.AddrPortFrom(h.Address, manifests.EtcdClientPort).String()},
+		Issuers:     issuers(b.Cluster),
 	}
 	files, err := b.rendered.all(server, server.Files)
 	if err != nil {

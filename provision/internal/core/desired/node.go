@@ -1,11 +1,12 @@
 package desired
 
 import (
+	"cmp"
 	"context"
+	_ "embed"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -26,42 +27,54 @@ import (
 	"github.com/droverctl/drover/provision/plan"
 )
 
-// containerd adds the files, binaries and systemd unit of a host's container runtime, and returns the unit's ID. A
-// change to one of a unit's Inputs restarts the unit; its Needs only have to be done first.
-func (b *builder) containerd(h inventory.Host, system []plan.ID) (plan.ID, error) {
-	c := manifests.Containerd{Service: b.service(h, nil), SandboxImage: artifact.PauseImage(b.Cluster), CgroupDriver: b.cgroupDriver(h)}
-	if c.Proxy = b.Cluster.Containerd.Proxy; c.Proxy != "" {
-		c.NoProxy = "localhost,127.0.0.1"
-		if own, _, _ := strings.Cut(b.Cluster.Artifacts.Registry, ":"); own != "" {
-			c.NoProxy += "," + own
+// runtime adds containerd and the images that it gets before pods need them. It returns what the kubelet needs of these.
+func (b *builder) runtime(h inventory.Host, system []plan.ID) ([]plan.ID, error) {
+	unit := resource.UnitID(h.Name, manifests.ContainerdUnit)
+	needs := []plan.ID{unit}
+	bundled := b.Cluster.Artifacts.Bundle != ""
+	if bundled && b.images != nil {
+		images := resource.Images{Host: h.Name, Names: b.images, Sent: true}
+		if b.Runtime(h.Name).Runs { // before a restart, after which it may need another pause image
+			system = append(slices.Clone(system), resource.ImagesID(h.Name))
+		} else {
+			images.Needs = []plan.ID{unit}
 		}
+		b.imported = append(b.imported, b.add(images).ID)
+		needs = append(needs, resource.ImagesID(h.Name))
 	}
-	if registry := b.Cluster.Artifacts.Registry; registry != "" {
-		for _, r := range artifact.Registries() {
-			c.Mirrors = append(c.Mirrors, manifests.RegistryMirror{Registry: r, Mirror: registry, PlainHTTP: b.Cluster.Artifacts.RegistryHTTP})
-		}
+	err := b.containerd(h, system)
+	if !bundled {
+		b.add(b.pull(h, unit))
+	}
+	b.formerImages(h)
+	logins, loginsErr := b.kubeletLogins(h)
+	return append(needs, logins...), cmp.Or(err, loginsErr)
+}
+
+// containerd adds the files, binaries and systemd unit of a host's container runtime. A
+// change to one of a unit's Inputs restarts the unit; its Needs only have to be done first.
+func (b *builder) containerd(h inventory.Host, system []plan.ID) error {
+	proxy := artifact.ProxyOf(b.Cluster)
+	c := manifests.Containerd{
+		Service: b.service(h, nil), SandboxImage: artifact.PauseImage(b.Cluster), CgroupDriver: b.cgroupDriver(h),
+		Proxy: proxy.URL, NoProxy: proxy.Except, Direct: proxy.Direct,
 	}
 	files, err := b.containerdFiles(c)
 	if err != nil {
-		return "", err
+		return err
 	}
-	var inputs []plan.Item
-	needs := slices.Clone(system)
-	for _, f := range files {
-		item := b.file(h, f)
-		if f.Effect == manifests.Nothing { // containerd rereads the file for each pull, so no restart is needed
-			needs = append(needs, item.ID)
-		} else {
-			inputs = append(inputs, item)
-		}
+	inputs := b.files(h, files)
+	registries, err := b.registries(h) // containerd reads their files for each pull, so no restart is needed
+	if err != nil {
+		return err
 	}
+	needs := slices.Concat(system, registries)
 	inputs = append(inputs, b.releases(h, b.nodeReleases, "containerd")...)
 	// runc and the CNI plugins are started for each container, so that a new version needs no
 	// restart.
 	needs = append(needs, ids(b.releases(h, b.nodeReleases, "runc", "cni-plugins"))...)
-	unit := b.add(resource.Unit{Host: h.Name, Name: manifests.ContainerdUnit, Inputs: inputs, Needs: needs, Serial: "containerd", RampUp: true, SmokeTest: criLoads()})
-	b.add(b.images(h, unit.ID))
-	return unit.ID, nil
+	b.add(resource.Unit{Host: h.Name, Name: manifests.ContainerdUnit, Inputs: inputs, Needs: needs, Serial: "containerd", RampUp: true, SmokeTest: criLoads()})
+	return nil
 }
 
 // containerdFiles renders containerd's files. If the lock file pins the pause image, they have the name under which
@@ -161,10 +174,21 @@ func (b *builder) kubelet(h inventory.Host, needs []plan.ID) error {
 	}
 	// The kubelet's start deadline, joinLimit, includes the time that it takes to join the cluster.
 	b.add(resource.Unit{Host: h.Name, Name: manifests.KubeletUnit, Inputs: inputs, Needs: append(needs, join.ID), Deadline: joinLimit,
-		Serial: "kubelet", RampUp: true, MinUptime: minUptime, CheckDisruption: canRestartKubelet(h), Prepare: resetPolicies(h),
+		Serial: "kubelet", RampUp: true, MinUptime: minUptime, CheckDisruption: canRestartKubelet(h), Prepare: resetPolicies(h) + b.firstMTU(h),
 		Ready: nodeReady(h.Name, joining, b.Upgrade && !b.interrupted(h.Name)), Pullers: []string{h.Name},
 		Ports: []uint16{manifests.KubeletPort(h.Kubelet.Config), manifests.KubeletHealthPort}})
 	return nil
+}
+
+//go:embed mtu.sh
+var mtuScript host.Code
+
+// firstMTU returns the script that gives the first pods of a host an MTU with room for VXLAN, or nothing without VXLAN.
+func (b *builder) firstMTU(h inventory.Host) (none host.Code) {
+	if !b.Cluster.Calico.VXLAN() {
+		return none
+	}
+	return host.Header("mtu", [2]string{"address", h.Address.String()}) + mtuScript
 }
 
 // reserved returns a kubelet's kubeReserved setting, or nil if the inventory asks for no reservation. The
@@ -247,6 +271,11 @@ func (b *builder) nodeObject(h inventory.Host) resource.Step {
 		want.Labels["node-role.kubernetes.io/control-plane"] = ""
 		// No service addresses are announced from masters.
 		want.Labels["node.kubernetes.io/exclude-from-external-load-balancers"] = "true"
+	}
+	for _, f5 := range b.Cluster.BigIPs {
+		if !f5.Near(h.Address) {
+			want.Labels[calico.FarLabel(f5.Name)] = "true"
+		}
 	}
 	for _, t := range h.Taints {
 		want.Taints = append(want.Taints, corev1.Taint{Key: t.Key, Value: t.Value, Effect: corev1.TaintEffect(t.Effect)})

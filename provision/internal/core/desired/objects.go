@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/droverctl/drover/manifests"
-	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/core/resource"
 	"github.com/droverctl/drover/provision/internal/kubernetes/calico"
 	"github.com/droverctl/drover/provision/internal/kubernetes/cluster"
@@ -37,21 +36,25 @@ func (b *builder) objects() error {
 	if err != nil {
 		return err
 	}
+	for _, i := range issuers(b.Cluster) {
+		rbac = append(rbac, i.Bindings()...)
+	}
 	b.apply(slices.Concat(namespaces, rbac, controller), after)
 	policies := b.apply(removed, after)
 	if err := b.services(after); err != nil {
 		return err
 	}
-	dns, err := manifests.CoreDNS{
-		Image: b.Lock.Image(b.Cluster, artifact.CoreDNSImage(b.Cluster)), Address: b.Cluster.DNSAddress(), Replicas: b.Cluster.CoreDNS.Replicas,
-	}.Objects()
+	dns, err := b.coreDNS().Objects()
 	if err != nil {
 		return err
 	}
 	names := b.apply(dns, after)
 	routes := b.applyAll(b.release, slices.Concat(after, policies)) // one of them changes the tokens that calico-node gets
 	// Calico's release manifest contains the CRDs that these objects need.
-	b.applyAll(b.network, routes)
+	network := b.applyAll(b.network, routes)
+	if !b.NewCluster && b.Only == nil {
+		b.add(b.unwanted(network))
+	}
 	b.workloads(append(append(names, routes...), resource.GateID(gateNodes)))
 	return nil
 }
@@ -60,9 +63,14 @@ func (b *builder) objects() error {
 // has the Secrets with BGP passwords.
 func (b *builder) calico() (err error) {
 	image := func(ref string) string { return b.Lock.Image(b.Cluster, b.Lock.CalicoImage(ref)) }
-	if b.release, err = calico.Patch(b.CalicoManifest, calico.Options{Endpoint: b.Cluster.API.Endpoint, Image: image}); err != nil {
+	options := calico.Options{Endpoint: b.Cluster.API.Endpoint, Image: image}
+	if b.Cluster.Calico.VXLAN() { // otherwise a Felix that starts before the pool exists finds an MTU without room for it
+		options.Felix = map[string]string{"VXLANENABLED": "true"}
+	}
+	if b.release, err = calico.Patch(b.CalicoManifest, options); err != nil {
 		return fmt.Errorf("calico: %w", err)
 	}
+	b.images = append(baseImages(b.Cluster, b.Lock), calico.Images(b.release)...)
 	n := calico.NetworkOf(b.Cluster)
 	if b.network, err = calico.Objects(n); err != nil {
 		return fmt.Errorf("calico: %w", err)
@@ -106,7 +114,7 @@ func (b *builder) apply(objs []manifests.Object, needs []plan.ID) []plan.ID {
 func (b *builder) applyAll(objs []*unstructured.Unstructured, needs []plan.ID) []plan.ID {
 	var out []plan.ID
 	for _, o := range objs {
-		r := resource.Object{Object: o, Needs: needs}
+		r := resource.Object{Object: o, Needs: needs, Edit: editOf(o)}
 		// If the run is limited to some hosts (b.Only), leave existing Calico and CoreDNS workloads and the rest of
 		// Calico's release as they are: a change would affect the other hosts too.
 		r.Leave = b.Only != nil && (slices.Contains(b.release, o) || slices.Contains(workloads(), kube.KeyOf(o)))
@@ -121,6 +129,10 @@ func (b *builder) applyAll(objs []*unstructured.Unstructured, needs []plan.ID) [
 		case kind == "Secret" && o.GetName() == calico.MeshSecretName:
 			keep = withKeptMeshSecret
 		case slices.Contains(workloads(), kube.KeyOf(o)):
+			r.Needs = slices.Concat(needs, b.imported)
+			if o.GetName() == "coredns" { // new pods read the Corefile at their start
+				r.Needs = append(r.Needs, plan.NewID(plan.ClusterHost, "object", kube.Key{Kind: "ConfigMap", Namespace: "kube-system", Name: "coredns"}.String()))
+			}
 			pin := b.PinsCalico()
 			keep = func(ctx context.Context, api getter, set *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 				return keepRunning(ctx, api, set, pin)

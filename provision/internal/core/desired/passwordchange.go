@@ -102,7 +102,9 @@ func (p Passwords) Sessions(f5 inventory.BigIP) []resource.Resource {
 	var steps []resource.Resource
 	b := newBuilder(p.Inputs)
 	for _, h := range p.reachable() {
-		steps = append(steps, b.session(h, f5, nil))
+		if f5.Near(h.Address) {
+			steps = append(steps, b.session(h, f5, nil))
+		}
 	}
 	return steps
 }
@@ -232,7 +234,11 @@ func (p Passwords) whileOthersServe(ctx context.Context, w resource.Env, f5 inve
 				return fmt.Errorf("%w; --allow-outage leaves this host out", err)
 			}
 			for _, other := range p.Cluster.BigIPs {
-				if hosts := have.onlyWith(f5.PeerAddress, other.PeerAddress); len(hosts) > 0 {
+				hosts := slices.DeleteFunc(have.onlyWith(f5.PeerAddress, other.PeerAddress), func(name string) bool {
+					h, _ := p.Cluster.Host(name)
+					return !other.Near(h.Address)
+				})
+				if len(hosts) > 0 {
 					lacking = other.Name
 					return fmt.Errorf("%s has no session with %s", other.Name, listing.Short(hosts, 3))
 				}

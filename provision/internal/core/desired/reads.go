@@ -69,14 +69,17 @@ func nodeReads(c *inventory.Cluster) probe.Scope {
 		Paths: []string{
 			manifests.ContainerdConfigPath, manifests.KubeProxyConfigPath, manifests.KubeProxyKubeconfig,
 			manifests.KubeletConfigPath, manifests.KubeletKubeconfig, kubeletClientCert, kubeletServerCert, KubeletIssuerPath,
-			pki.CANamed(pki.ClusterCA).Cert.Path,
+			pki.CANamed(pki.ClusterCA).Cert.Path, resource.ImagesPath,
 			resource.OptDir + "/runc/previous", resource.OptDir + "/cni-plugins/previous", // for containerd, in an upgrade
 		},
 		BIRD: slices.ContainsFunc(c.BigIPs, func(f5 inventory.BigIP) bool { return f5.Manage == inventory.ManageManual }),
 	}
-	if c.Artifacts.Registry != "" {
-		for _, registry := range artifact.Registries() {
-			s.Paths = append(s.Paths, manifests.MirrorPath(registry))
+	for _, r := range c.AllRegistries() {
+		if s.Paths = append(s.Paths, manifests.RegistryPath(r.Name)); r.CA != "" {
+			s.Paths = append(s.Paths, manifests.RegistryCAPath(r.Name))
+		}
+		if r.HasLogin() {
+			s.Paths = append(s.Paths, manifests.KubeletLoginsPath)
 		}
 	}
 	return s.And(unitReads(manifests.ContainerdUnit, manifests.KubeletUnit, manifests.KubeProxyUnit))

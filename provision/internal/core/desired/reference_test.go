@@ -27,10 +27,10 @@ import (
 // purposes describe configuration files. Units, certificates and programs describe themselves.
 var purposes = map[string]string{
 	manifests.ContainerdConfigPath:                    "settings of containerd",
-	manifests.ContainerdCertsDir + "/HOST/hosts.toml": "the registry that replaces HOST; only with `registry` in the inventory",
+	manifests.ContainerdCertsDir + "/HOST/hosts.toml": "how the registry HOST is asked; only with `registry` in the inventory, and for root alone if it has a login",
 	manifests.AdmissionPath:                           "what pods may do: the Pod Security Standard `baseline`",
 	manifests.AuditPolicyPath:                         "which requests the API server writes to its audit log",
-	manifests.AuthenticationPath:                      "what the API server answers without a login: its health",
+	manifests.AuthenticationPath:                      "what the API server answers without a login, its health, and whose sign-on it accepts",
 	manifests.EncryptionPath:                          "the key that encrypts Secrets in etcd",
 	manifests.ControllerManagerKubeconfig:             "how kube-controller-manager reaches the API server",
 	manifests.SchedulerKubeconfig:                     "how kube-scheduler reaches the API server",
@@ -59,6 +59,8 @@ var purposes = map[string]string{
 var notes = []struct{ path, on, help string }{
 	{membership.Path, "all", "the cluster that the host belongs to, and its settings that cannot be changed"},
 	{resource.StartedDir, "all", "what each service was started with: `apply` restarts one that was started with something else"},
+	{resource.ImagesPath, "all", "the images that came by a bundle or by `artifacts stage`, and are pinned"},
+	{manifests.KubeletLoginsPath, "all", "the registries that have a login in the inventory, if any; it has no secret"},
 	{lock.EpochDir, "all", "the number of the newest run that changed the host: it refuses an older one that is still at work"},
 	{puppet.NotePath, "all", "that drover has disabled the host's Puppet agent; it is there while a run is at work"},
 	{lock.Dir, "masters", "the run that holds the cluster's lock; `drover lock show` shows it"},
@@ -77,6 +79,7 @@ var written = []struct{ path, by, help string }{
 	{manifests.EtcdDataDir, "etcd", "the data of the cluster"},
 	{manifests.KubeletDir, "kubelet", "volumes of pods, and the kubelet's own certificates"},
 	{manifests.KubeletKubeconfig, "drover", "how the kubelet reaches the API server; written once, when the host joins"},
+	{manifests.ContainerdCertsDir, "drover", "settings and CAs of registries, also of those that the inventory no longer names; yours stay"},
 	{manifests.KubeletBootstrapKubeconfig, "drover", "only on hosts that joined with an older drover"},
 	{"/var/lib/containerd", "containerd", "images and containers"},
 	{"/run/containerd", "containerd", "sockets"},

@@ -21,11 +21,7 @@ func (b *builder) releases(h inventory.Host, from []artifact.Release, components
 			continue
 		}
 		r, digest := b.wantedRelease(h, r)
-		a := resource.Artifact{
-			Host: h.Name, Component: r.Component, Version: r.Version, Strip: r.Strip,
-			URL: artifact.URL(b.Cluster, r), SHA256: digest,
-			Needs: b.forReleases, Push: b.Cluster.Artifacts.Pull == inventory.PullPush, Verify: b.Verify,
-		}
+		a := b.artifact(h, r, digest)
 		// Install the new version next to the one in use first, so that the second resource only switches over.
 		if b.replaces(h, r) {
 			staged := b.add(resource.Release{Artifact: a})
@@ -34,6 +30,17 @@ func (b *builder) releases(h inventory.Host, from []artifact.Release, components
 		items = append(items, b.add(a))
 	}
 	return items
+}
+
+func (b *builder) artifact(h inventory.Host, r artifact.Release, digest string) resource.Artifact {
+	if b.mirror == nil {
+		b.mirror = new(b.Cluster.Artifacts.MirrorAccess())
+	}
+	return resource.Artifact{
+		Host: h.Name, Component: r.Component, Version: r.Version, Strip: r.Strip,
+		URL: artifact.URL(b.Cluster, r), SHA256: digest, Access: b.mirror,
+		Needs: b.forReleases, Push: b.Cluster.Artifacts.Sent(), Verify: b.Verify,
+	}
 }
 
 // mayGoBack reports whether a unit is restarted after a component's upgrade, and switches it back on failure. runc

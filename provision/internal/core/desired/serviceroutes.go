@@ -24,7 +24,7 @@ func checkRouting(ctx context.Context, w resource.Env, h inventory.Host, forward
 	err := wait.For(ctx, wait.Condition{
 		What: name + " to have routes to the pods on the other nodes", Limit: answerLimit, Advanced: w.Pulling(name), Every: time.Second, Obstacle: w.NoWrites,
 		Check: func(ctx context.Context) (err error) {
-			nobodys, err = missingRoutes(ctx, w, name)
+			nobodys, err = missingRoutes(ctx, w, forwarding.cluster, name)
 			return err
 		},
 	}, w.Waiting)
@@ -42,7 +42,7 @@ func checkRouting(ctx context.Context, w resource.Env, h inventory.Host, forward
 
 // missingRoutes returns an error if a node lacks a route to a pod network that a master has. Networks to
 // which no master has a route either are returned in nobodys.
-func missingRoutes(ctx context.Context, w resource.Env, name string) (nobodys []string, err error) {
+func missingRoutes(ctx context.Context, w resource.Env, c *inventory.Cluster, name string) (nobodys []string, err error) {
 	states, err := w.Cluster.NodeStates(ctx)
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func missingRoutes(ctx context.Context, w resource.Env, name string) (nobodys []
 	if err != nil {
 		return nil, err
 	}
-	has, err := podRoutes(ctx, w, name)
+	has, err := podRoutes(ctx, w, c, name)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func missingRoutes(ctx context.Context, w resource.Env, name string) (nobodys []
 				continue
 			}
 			if masters == nil {
-				if masters, err = masterRoutes(ctx, w); err != nil {
+				if masters, err = masterRoutes(ctx, w, c); err != nil {
 					return nil, err
 				}
 			}
@@ -77,11 +77,11 @@ func missingRoutes(ctx context.Context, w resource.Env, name string) (nobodys []
 }
 
 // masterRoutes returns the routes of all connected masters.
-func masterRoutes(ctx context.Context, w resource.Env) (map[netip.Prefix]bool, error) {
+func masterRoutes(ctx context.Context, w resource.Env, c *inventory.Cluster) (map[netip.Prefix]bool, error) {
 	all := map[netip.Prefix]bool{}
 	var errs []error
 	for _, m := range w.Cluster.Masters {
-		routes, err := podRoutes(ctx, w, m.Name)
+		routes, err := podRoutes(ctx, w, c, m.Name)
 		errs = append(errs, err)
 		for p := range routes {
 			all[p] = true
@@ -95,12 +95,16 @@ func masterRoutes(ctx context.Context, w resource.Env) (map[netip.Prefix]bool, e
 
 // podRoutes returns the destinations of the routes that BIRD, Calico's BGP daemon, has installed on a host. They
 // include the host's own pod networks.
-func podRoutes(ctx context.Context, w resource.Env, name string) (map[netip.Prefix]bool, error) {
+func podRoutes(ctx context.Context, w resource.Env, c *inventory.Cluster, name string) (map[netip.Prefix]bool, error) {
 	shell, err := w.Host(name)
 	if err != nil {
 		return nil, err
 	}
-	out, err := shell.Probe(ctx, host.Cmd{Argv: []string{"ip", "-4", "route", "show", "proto", "bird"}})
+	which := []string{"proto", "bird"}
+	if c.Calico.VXLAN() { // Felix installs them then, under several protocols
+		which = []string{"root", c.PodCIDR.String()}
+	}
+	out, err := shell.Probe(ctx, host.Cmd{Argv: append([]string{"ip", "-4", "route", "show"}, which...)})
 	if err == nil && out.Exit != 0 {
 		err = fmt.Errorf("%s: ip route: exit %d: %s", name, out.Exit, strings.TrimSpace(string(out.Stderr)))
 	}

@@ -32,7 +32,7 @@ func changed(c *inventory.Cluster, notes map[string]membership.Note, want member
 	var values []string       // in the order of the hosts
 	for _, h := range c.Hosts() {
 		n, noted := notes[h.Name]
-		value := n.Settings[want.Name]
+		value := n.Value(want.Name)
 		if !noted || n.Cluster != c.Name || value == "" { // hosts of other clusters are reported by readNotes
 			continue
 		}

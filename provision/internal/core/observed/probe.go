@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/droverctl/drover/inventory"
+	"github.com/droverctl/drover/manifests"
 	"github.com/droverctl/drover/provision/internal/checks/preflight"
 	"github.com/droverctl/drover/provision/internal/core/identity"
 	"github.com/droverctl/drover/provision/internal/core/versions"
@@ -22,7 +23,7 @@ const largeFleet = 256
 
 // probeAll connects to all hosts and reads their current state with one script per host (the probe).
 func (c *collector) probeAll(ctx context.Context) {
-	always := probe.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.ReadOnAll, probe.Scope{PodNetwork: c.Cluster.PodCIDR})
+	always := probe.Union(identity.Scope(), versions.Scope(), puppet.Scope(), c.want.ReadOnAll, probe.Scope{PodNetwork: c.Cluster.PodCIDR, Trees: []string{manifests.ContainerdCertsDir}})
 	if always.Vitals = hostfacts.StoragePart(); c.want.Units {
 		always.Vitals = hostfacts.ChangingPart(preflight.Files(c.Cluster))
 	}

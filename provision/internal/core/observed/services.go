@@ -3,8 +3,10 @@ package observed
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"sync"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/internal/machine/probe"
 )
 
@@ -14,14 +16,15 @@ const dnsPort = 53
 // askServices has each BIG-IP that was probed connect to a service address, as its clients do. The function that it
 // returns waits for them, and adds the outcome to their probes.
 func (c *collector) askServices(ctx context.Context) (record func()) {
-	if !c.want.Health || len(c.Cluster.KubeNodes) == 0 { // only nodes announce service addresses
+	if !c.want.Health {
 		return func() {}
 	}
 	to := netip.AddrPortFrom(c.Cluster.DNSAddress(), dnsPort)
 	found := make([]probe.Connections, len(c.Cluster.BigIPs))
 	var asked sync.WaitGroup
 	for i, f5 := range c.Cluster.BigIPs {
-		if _, probed := c.Probes[f5.Name]; probed {
+		announces := func(node inventory.Host) bool { return f5.Near(node.Address) } // masters announce no service addresses
+		if _, probed := c.Probes[f5.Name]; probed && slices.ContainsFunc(c.Cluster.KubeNodes, announces) {
 			asked.Go(func() {
 				var err error
 				if found[i], err = probe.Connect(ctx, c.Fleet.Reader(f5.Name), to); err != nil {

@@ -94,6 +94,8 @@ func byObject(object, fields string, bigIPs []inventory.BigIP) string {
 		return slices.ContainsFunc(prefixes, func(p string) bool { return strings.Contains("; "+fields, "; "+p) })
 	}
 	switch {
+	case changes(resource.EditedByHand):
+		return "what relies on that edit"
 	case object == "BGPConfiguration default" && changes("spec.asNumber"):
 		return allSessionsOf + "all hosts"
 	case object == "BGPConfiguration default" && changes("spec.nodeToNodeMeshEnabled: true"):

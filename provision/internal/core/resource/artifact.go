@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/inventory/diag"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
@@ -29,6 +30,8 @@ type Artifact struct {
 	Version   string
 	URL       string
 	SHA256    string // "sha256:" and 64 hexadecimal digits
+	// Access is for URL. It is nil for a public server.
+	Access *inventory.Access
 	// Strip is the number of leading path elements to remove from names in an archive. A file that
 	// is not an archive (.tgz, .tar.gz) is installed under the name Component.
 	Strip int
@@ -167,11 +170,20 @@ func (a Artifact) fetch(ctx context.Context, w Env, h host.Writer, p purpose) er
 // and verifies it like any other file. Otherwise the file comes from a.URL or, with Push, from drover.
 func (a Artifact) install(ctx context.Context, w Env, h host.Writer, way fanout.Source, p purpose) (host.Result, error) {
 	if a.Push && way.URL == "" {
-		if err := w.Releases.Send(ctx, h, a.URL, a.SHA256, a.uploadPath()); err != nil {
+		if err := w.Releases.Send(ctx, h, a.Download(), a.SHA256, a.uploadPath()); err != nil {
 			return host.Result{}, err
 		}
 	}
 	return w.runLastWhile(ctx, h, a.script(way, p), 10*time.Minute, growing(h, under(a.dir(), ".partial")))
+}
+
+// Download returns where the file is asked for.
+func (a Artifact) Download() artifact.Download {
+	d := artifact.Download{Name: a.Component + " " + a.Version, URL: a.URL}
+	if a.Access != nil {
+		d.Access = *a.Access
+	}
+	return d
 }
 
 // Sum returns the digest without "sha256:".
@@ -192,9 +204,13 @@ var (
 // its purpose needs.
 func (a Artifact) script(way fanout.Source, p purpose, more ...[2]string) host.Code {
 	archive := strings.HasSuffix(a.URL, ".tgz") || strings.HasSuffix(a.URL, ".tar.gz")
+	var access inventory.Access
+	if !a.Push {
+		access = a.Download().Access
+	}
 	return host.Header("artifact", slices.Concat([][2]string{
 		{"dir", a.dir()}, {"component", a.Component}, {"version", a.Version}, {"purpose", string(p)},
 		{"url", a.URL}, {"sent", host.Flag(a.Push)}, {"wanted", a.Sum()}, {"fix", diag.FixLabel + artifact.DigestFix},
 		{"archive", host.Flag(archive)}, {"strip", strconv.Itoa(a.Strip)},
-	}, way.Variables(), more)...) + fanout.Script() + linkScript + artifactScript
+	}, way.Variables(), artifact.CurlVariables(access), more)...) + artifact.CurlScript() + fanout.Script() + linkScript + artifactScript
 }

@@ -19,7 +19,7 @@ fetch() {
     mv -T ../.sent .download
   else
     # A server that falls silent is asked again, and named in the error.
-    curl --fail --silent --show-error --location --connect-timeout $((10 * ${DROVER_FACTOR:-1})) --speed-limit 1 --speed-time $((120 * ${DROVER_FACTOR:-1})) --retry 3 --output .download "$url"
+    get --fail --speed-limit 1 --speed-time $((120 * ${DROVER_FACTOR:-1})) --retry 3 --output .download "$url"
   fi
 }
 

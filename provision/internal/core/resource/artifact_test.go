@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/droverctl/drover/inventory"
 	"github.com/droverctl/drover/provision/host"
 	"github.com/droverctl/drover/provision/internal/artifact"
 	"github.com/droverctl/drover/provision/internal/artifact/fanout"
@@ -172,7 +173,7 @@ func TestArtifactIsSent(t *testing.T) {
 	text := strings.Repeat("kubelet", 1<<18)
 	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, text) }))
 	defer mirror.Close()
-	store := artifact.NewStore(artifact.Fetcher{Client: mirror.Client()})
+	store := artifact.NewStore(artifact.Fetcher{Client: mirror.Client(), Cluster: &inventory.Cluster{}})
 	defer store.Close()
 	a := sentArtifact(mirror.URL+"/kubelet", text)
 

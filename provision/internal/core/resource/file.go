@@ -23,10 +23,13 @@ type File struct {
 	// Digest represents the content in the wanted state, and defaults to the digest of Content. To accept another
 	// form of the file as well, set Digest to that form's digest and ContentDigest to the digest of Content.
 	Digest, ContentDigest string
-	Mode                  fs.FileMode
-	Owner                 string      // empty means "root:root"
-	Needs                 []plan.ID   // resources that must be in place first
-	At                    *diag.Range // the place in the inventory that asks for the file
+	// Secret means that no state has the digest of the content, from which a password could be guessed. Digest is then
+	// that of the content without its secrets.
+	Secret bool
+	Mode   fs.FileMode
+	Owner  string      // empty means "root:root"
+	Needs  []plan.ID   // resources that must be in place first
+	At     *diag.Range // the place in the inventory that asks for the file
 }
 
 // FileID returns the ID of a file on a host.
@@ -52,8 +55,13 @@ func (f File) Observe(_ context.Context, seen Observation) (plan.State, error) {
 		return nil, err
 	}
 	have, err := fileState(snap, f.Path)
-	if f.ContentDigest != "" && have["content"] == f.ContentDigest {
+	// A file that is to become public may have had a secret.
+	hidden := f.Secret || have["mode"] == modeText(0o600) && f.Mode&0o004 != 0 && have["content"] != f.Item().Want["content"]
+	switch {
+	case f.ContentDigest != "" && have["content"] == f.ContentDigest:
 		have["content"] = f.Digest
+	case hidden && have["mode"] != "":
+		have["content"] = "another"
 	}
 	return have, err
 }

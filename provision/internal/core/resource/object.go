@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -31,8 +34,33 @@ type Object struct {
 	Complete func(ctx context.Context, api *kube.Client, obj *unstructured.Unstructured) (*unstructured.Unstructured, error)
 	// Leave means that an existing object is accepted, whatever its fields are.
 	Leave bool
+	// Edit, if not nil, is about a field that operators are tempted to edit.
+	Edit *Edit
 	// Before, if not nil, is called before the object is applied. Its error prevents that.
 	Before func(ctx context.Context, w Env) error
+}
+
+// Edit says how the inventory would keep what was written by hand into a field of an object.
+type Edit struct {
+	Field []string
+	// Keep returns that advice for the field's value in the cluster, which is nil if it is absent.
+	Keep func(value any) string
+}
+
+// EditedByHand begins the advice of an Edit in the state of an object.
+const EditedByHand = "edited by hand: "
+
+// advice returns what would keep the field of the live object, or "" if it is as wanted or as drover has written it.
+func (e Edit) advice(live, wanted *unstructured.Unstructured) string {
+	have, _, _ := unstructured.NestedFieldNoCopy(live.Object, e.Field...)
+	want, _, _ := unstructured.NestedFieldNoCopy(wanted.Object, e.Field...)
+	own := slices.ContainsFunc(live.GetManagedFields(), func(m metav1.ManagedFieldsEntry) bool {
+		return m.Manager == kube.FieldManager && m.FieldsV1 != nil && strings.Contains(string(m.FieldsV1.GetRawBytes()), `"f:`+e.Field[len(e.Field)-1]+`"`)
+	})
+	if own || reflect.DeepEqual(have, want) {
+		return ""
+	}
+	return EditedByHand + e.Keep(have)
 }
 
 // complete returns the object to apply.
@@ -107,7 +135,16 @@ func (o Object) Observe(ctx context.Context, seen Observation) (plan.State, erro
 	if err != nil {
 		return nil, err
 	}
-	return ObjectState(c.Observe(ctx, []*unstructured.Unstructured{obj})[kube.KeyOf(obj)])
+	got := c.Observe(ctx, []*unstructured.Unstructured{obj})[kube.KeyOf(obj)]
+	if got.State == kube.Differs && o.Edit != nil {
+		// Without the object, the plan only lacks advice.
+		if live, _ := c.Get(ctx, kube.Ref{Key: kube.KeyOf(obj), Version: obj.GroupVersionKind().Version}); live != nil {
+			if advice := o.Edit.advice(live, obj); advice != "" {
+				got.Differences = append([]string{advice}, got.Differences...)
+			}
+		}
+	}
+	return ObjectState(got)
 }
 
 // ObjectState converts the result of a comparison into the object's current state. nil means absent.

@@ -165,6 +165,19 @@ func Keep(c *inventory.Cluster, seen map[string]probe.Snapshot, command Command)
 	return &kept, problems
 }
 
+// Ahead returns the inventory with the versions that the cluster has once all its upgrades are made: those that declared
+// writes, and else those of kept, the result of Keep.
+func Ahead(declared, kept *inventory.Cluster) *inventory.Cluster {
+	ahead := *kept
+	written := components(declared)
+	for i, part := range components(&ahead) {
+		if part.written {
+			*part.version = *written[i].version
+		}
+	}
+	return &ahead
+}
+
 // needsUpgrade reports whether only `drover upgrade` may replace the versions in old with target. `drover apply` changes
 // images, except for Calico's minor version.
 func (part component) needsUpgrade(old []string, target string) bool {

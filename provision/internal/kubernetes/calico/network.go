@@ -15,11 +15,13 @@ type Network struct {
 	ServiceCIDR netip.Prefix
 	BlockSize   int // prefix length of an address block
 	MaxBlocks   int // maximum number of blocks per node; 0 means Calico's own limit
-	// KeepPodAddress disables source NAT for connections from pods to hosts outside of the cluster.
-	// By default, a node replaces the source address by its own (natOutgoing), because outside
+	// KeepSource are the networks to which pods connect without source NAT. To others,
+	// a node replaces the source address by its own (natOutgoing), because outside
 	// hosts have routes to nodes, but only to pods if a BIG-IP announces them. Replies to
 	// connections from outside are never changed.
-	KeepPodAddress bool
+	KeepSource []netip.Prefix
+	// VXLAN encapsulates the packets between pods whose hosts are in different subnets.
+	VXLAN bool
 	// RouteReflectors names the nodes that act as BGP route reflectors. Their Node objects need
 	// [RouteReflectorAnnotation]. If there are none, the nodes form a full mesh.
 	RouteReflectors []string
@@ -35,6 +37,8 @@ type Peer struct {
 	// pods and services are never accepted.
 	Accept   []netip.Prefix
 	Password inventory.Secret
+	// SomeFar means that Nodes with its [FarLabel] have no session with it.
+	SomeFar bool
 }
 
 // NetworkOf returns the network of an inventory.
@@ -45,6 +49,8 @@ func NetworkOf(c *inventory.Cluster) Network {
 		ServiceCIDR: c.ServiceCIDR,
 		BlockSize:   c.Calico.BlockSize,
 		MaxBlocks:   c.Calico.MaxBlocksPerHost,
+		KeepSource:  c.Calico.KeepSource,
+		VXLAN:       c.Calico.VXLAN(),
 	}
 	if c.Calico.Topology == inventory.TopologyRouteReflectors {
 		n.RouteReflectors = c.Calico.RouteReflectors
@@ -56,7 +62,7 @@ func NetworkOf(c *inventory.Cluster) Network {
 }
 
 func peerOf(b inventory.BigIP) Peer {
-	return Peer{Name: b.Name, Address: b.PeerAddress, ASNumber: b.ASNumber, Accept: b.Accept, Password: b.Password}
+	return Peer{Name: b.Name, Address: b.PeerAddress, ASNumber: b.ASNumber, Accept: b.Accept, Password: b.Password, SomeFar: len(b.Subnets) > 0}
 }
 
 // check returns an error for settings that Calico does not support. The inventory has already

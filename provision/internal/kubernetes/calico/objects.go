@@ -30,6 +30,7 @@ func Objects(n Network) ([]*unstructured.Unstructured, error) {
 	out := PasswordAccess()
 	add := func(objs ...*unstructured.Unstructured) { out = append(out, objs...) }
 	add(ipam(n), pool(n))
+	add(keepSourcePools(n)...)
 	if len(n.RouteReflectors) == 0 {
 		add(Configuration(n))
 	}
@@ -41,19 +42,6 @@ func Objects(n Network) ([]*unstructured.Unstructured, error) {
 		add(reflectors(n), Configuration(n))
 	}
 	return out, nil
-}
-
-// pool returns the IP pool. It has no encapsulation, because the BIG-IPs route directly to the
-// nodes, and the nodes to each other.
-func pool(n Network) *unstructured.Unstructured {
-	return custom(v3.KindIPPool, PoolName, v3.IPPoolSpec{
-		CIDR:         n.PodCIDR.String(),
-		BlockSize:    n.BlockSize,
-		IPIPMode:     v3.IPIPModeNever,
-		VXLANMode:    v3.VXLANModeNever,
-		NATOutgoing:  !n.KeepPodAddress,
-		NodeSelector: "all()",
-	})
 }
 
 // ipam returns the IPAM settings. They forbid nodes to borrow single addresses from the block of

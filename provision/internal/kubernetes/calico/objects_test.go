@@ -29,10 +29,13 @@ func render(t *testing.T, objs []*unstructured.Unstructured) string {
 func TestObjects(t *testing.T) {
 	plain := testNetwork()
 	plain.Peers = nil
-	plain.KeepPodAddress = true
+	plain.KeepSource = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}
 	reflected := testNetwork()
 	reflected.RouteReflectors = []string{"kube-node-2", "kube-node-1"}
-	for name, n := range map[string]Network{"two-bigips": testNetwork(), "no-bigip": plain, "reflectors": reflected} {
+	subnets := testNetwork()
+	subnets.Peers, subnets.VXLAN, subnets.KeepSource = subnets.Peers[:1], true, []netip.Prefix{netip.MustParsePrefix("10.40.0.0/16")}
+	subnets.Peers[0].SomeFar = true
+	for name, n := range map[string]Network{"subnets": subnets, "two-bigips": testNetwork(), "no-bigip": plain, "reflectors": reflected} {
 		t.Run(name, func(t *testing.T) {
 			objs, err := Objects(n)
 			if err != nil {
@@ -99,11 +102,11 @@ func TestReleaseRefusesFourByteAS(t *testing.T) {
 
 func anyNetwork(t *rapid.T) Network {
 	n := Network{
-		ASNumber:       rapid.Uint32Range(1, 1<<32-2).Draw(t, "as"),
-		PodCIDR:        netip.PrefixFrom(netip.AddrFrom4([4]byte{10, rapid.Byte().Draw(t, "net"), 0, 0}), rapid.IntRange(12, 20).Draw(t, "bits")).Masked(),
-		ServiceCIDR:    netip.MustParsePrefix("172.16.0.0/16"),
-		BlockSize:      rapid.IntRange(20, 32).Draw(t, "block"),
-		KeepPodAddress: rapid.Bool().Draw(t, "keep"),
+		ASNumber:    rapid.Uint32Range(1, 1<<32-2).Draw(t, "as"),
+		PodCIDR:     netip.PrefixFrom(netip.AddrFrom4([4]byte{10, rapid.Byte().Draw(t, "net"), 0, 0}), rapid.IntRange(12, 20).Draw(t, "bits")).Masked(),
+		ServiceCIDR: netip.MustParsePrefix("172.16.0.0/16"),
+		BlockSize:   rapid.IntRange(20, 32).Draw(t, "block"),
+		VXLAN:       rapid.Bool().Draw(t, "vxlan"),
 	}
 	if rapid.Bool().Draw(t, "reflected") {
 		n.RouteReflectors = rapid.SliceOfNDistinct(rapid.StringMatching(`[a-z][a-z0-9-]{0,20}[a-z]`), 1, 3, rapid.ID).Draw(t, "reflectors")

@@ -28,6 +28,10 @@ const ReflectorsPeer = prefix + "route.reflectors"
 // PeerName returns the name of a BIG-IP's BGPPeer and BGPFilter.
 func PeerName(bigip string) string { return prefix + bigip }
 
+// FarLabel returns the label of the Nodes in whose subnets a BIG-IP has no address. It could not route to their pods, so
+// they have no session with it.
+func FarLabel(bigip string) string { return "far.drover.io/" + bigip }
+
 // PeerKind returns the kind of BGPPeers, as they are stored.
 func PeerKind() schema.GroupKind { return schema.GroupKind{Group: Group, Kind: v3.KindBGPPeer} }
 
@@ -56,6 +60,9 @@ func peer(p Peer) *unstructured.Unstructured {
 		SourceAddress: v3.SourceAddressUseNodeIP, // the BIG-IP has this address as its neighbor
 		Filters:       []string{PeerName(p.Name)},
 	}
+	if p.SomeFar {
+		spec.NodeSelector = "!has(" + FarLabel(p.Name) + ")"
+	}
 	if p.Password.IsSet() {
 		spec.Password = passwordIn(SecretName, p.Name)
 	}
@@ -76,6 +83,8 @@ func peer(p Peer) *unstructured.Unstructured {
 //     routes if it is a route reflector.
 //   - Service addresses are static routes of BIRD (bird_ipam.cfg.template). They only exist on nodes
 //     that may announce them; a master only has learned ones.
+//   - With VXLAN, routes that lead to a link are rejected. Felix then installs those to other hosts' blocks, BIRD learns
+//     them from the kernel, and an eBGP BIG-IP would again receive each block from every node.
 //   - Prefixes of pods that are longer than a block are rejected: these are single pods, of a block
 //     that is being claimed or released.
 //   - Calico's own rules accept the rest, the blocks of this node.
@@ -90,6 +99,12 @@ func filter(n Network, p Peer) *unstructured.Unstructured {
 		{Action: v3.Reject, Source: v3.BGPFilterSourceRemotePeers},
 		rule(v3.Accept, v3.In, services),
 		rule(v3.Reject, v3.NotIn, pods),
+	}
+	if n.VXLAN {
+		// Calico's patterns cannot say "any link": * also matches a host's own blocks, which have none.
+		for letter := 'a'; letter <= 'z'; letter++ {
+			export = append(export, v3.BGPFilterRuleV4{Action: v3.Reject, Interface: string(letter) + "*"})
+		}
 	}
 	if n.BlockSize < 32 {
 		longer, all := int32(n.BlockSize)+1, int32(32)

@@ -54,7 +54,7 @@ needs() {
   read -r all <"$root/proc/sys/net/ipv4/conf/all/rp_filter"
   for d in "$root"/proc/sys/net/ipv4/conf/*; do
     read -r own <"$d/rp_filter"
-    case ${d##*/}:$all$own in all:* | default:* | lo:* | cali*) ;; *:01 | *:1[01]) echo "strict ${d##*/}" ;; esac
+    case ${d##*/}:$all$own in all:* | default:* | lo:* | cali* | vxlan.calico:*) ;; *:01 | *:1[01]) echo "strict ${d##*/}" ;; esac
   done
   host_services
 }

@@ -52,7 +52,7 @@ func (r Route) IsCalicos() bool {
 	number, unnamed := strings.CutPrefix(r.Interface, "if")
 	_, err := strconv.Atoi(number)
 	vanished := unnamed && err == nil && r.To.IsSingleIP() && r.Kind == "" && r.Via == ""
-	return r.Proto == "bird" || r.Proto == "80" || strings.HasPrefix(r.Interface, "cali") || vanished
+	return r.Proto == "bird" || r.Proto == "80" || strings.HasPrefix(r.Interface, "cali") || r.Interface == "vxlan.calico" || vanished
 }
 
 // Fault judges a route that overlaps the pod network, and returns the zero value for a harmless one. Only a route that

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -29,7 +30,10 @@ type Note struct {
 type Settings map[string]string
 
 // names lists the settings in the order in which they are written.
-var names = [...]string{"kubernetes", "pod_cidr", "service_cidr", "block_size"}
+var names = [...]string{"kubernetes", "pod_cidr", "service_cidr", "block_size", encapsulation}
+
+// encapsulation is recorded only by a cluster that has one, so that the files of earlier clusters stay as they are.
+const encapsulation = "encapsulation"
 
 // Setting is an immutable setting with its value and position in the inventory.
 type Setting struct {
@@ -54,6 +58,9 @@ func Of(c *inventory.Cluster) []Setting {
 		{"block_size", strconv.Itoa(c.Calico.BlockSize), c.Calico.Where.At("block_size"),
 			"drover has no verb for it: the nodes hold blocks of the old size, and Calico cannot change a pool's block size while it is\nin use.",
 			moveInstead},
+		{encapsulation, string(cmp.Or(c.Calico.Encapsulation, inventory.EncapsulationNone)), c.Calico.Where.At(encapsulation),
+			"drover has no verb for it: the pods that run have an MTU that fits the old one, and all routes to pods would change at once.",
+			moveInstead},
 	}
 }
 
@@ -61,9 +68,19 @@ func Of(c *inventory.Cluster) []Setting {
 func New(c *inventory.Cluster, uid, host string) Note {
 	n := Note{Cluster: c.Name, UID: uid, Host: host, Settings: Settings{"kubernetes": c.Kubernetes}}
 	for _, s := range Of(c) {
-		n.Settings[s.Name] = s.Value
+		if n.Value(s.Name) != s.Value {
+			n.Settings[s.Name] = s.Value
+		}
 	}
 	return n
+}
+
+// Value returns a setting, or "" if the note does not tell it.
+func (n Note) Value(name string) string {
+	if name == encapsulation {
+		return cmp.Or(n.Settings[name], string(inventory.EncapsulationNone))
+	}
+	return n.Settings[name]
 }
 
 // Text returns the content of the membership file.
@@ -71,7 +88,9 @@ func (n Note) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster=%s\nuid=%s\nhost=%s\n", n.Cluster, n.UID, n.Host)
 	for _, name := range names {
-		fmt.Fprintf(&b, "%s=%s\n", name, n.Settings[name])
+		if name != encapsulation || n.Value(name) != string(inventory.EncapsulationNone) {
+			fmt.Fprintf(&b, "%s=%s\n", name, n.Settings[name])
+		}
 	}
 	return b.String()
 }
@@ -79,7 +98,7 @@ func (n Note) Text() string {
 // Matches reports whether n and o agree. It ignores unknown settings, which a newer drover may have written.
 func (n Note) Matches(o Note) bool {
 	for _, name := range names {
-		if n.Settings[name] != o.Settings[name] {
+		if n.Value(name) != o.Value(name) {
 			return false
 		}
 	}

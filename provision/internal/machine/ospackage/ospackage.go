@@ -2,6 +2,7 @@ package ospackage
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/droverctl/drover/inventory"
@@ -34,7 +35,7 @@ const IPTables = "iptables"
 // Of returns the packages that a host of the cluster needs, besides those of Base.
 func Of(c *inventory.Cluster) []Package {
 	mode, a := c.KubeProxy.Config["mode"], c.Artifacts
-	nftables, downloads := mode == nil || mode == "nftables", a.Pull != inventory.PullPush
+	nftables, downloads := mode == nil || mode == "nftables", !a.Sent()
 	need := []Package{
 		{Name: "iproute2", RPM: "iproute", Command: "ip", Why: "drover reads addresses and routes with it"},
 		{Name: "procps", RPM: "procps-ng", Command: "sysctl", Why: "drover sets the kernel's settings with it"},
@@ -56,7 +57,8 @@ func Of(c *inventory.Cluster) []Package {
 	if downloads || a.FanOut {
 		need = append(need, Package{Name: "curl", Command: "curl", Why: "hosts download releases with it"})
 	}
-	if !a.RegistryHTTP || downloads && !strings.HasPrefix(a.Mirror, "http://") {
+	secure := func(r inventory.Registry) bool { return !r.Plain() && !strings.HasPrefix(r.Mirror, "http://") }
+	if !a.RegistryHTTP && a.Bundle == "" || slices.ContainsFunc(c.AllRegistries(), secure) || downloads && !strings.HasPrefix(a.Mirror, "http://") {
 		need = append(need, Package{Name: "ca-certificates", Command: "update-ca-certificates", Or: "update-ca-trust", Need: ToJoin, Why: "downloads over HTTPS are verified with it"})
 	}
 	need = append(need, Package{Name: "openssl", Command: "openssl", Need: Optional, Why: "a master signs drover's certificate with it, so that the CA's key stays there"})

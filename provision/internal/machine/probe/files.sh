@@ -10,7 +10,8 @@ section_files() {
   said=
   [ $# -eq 0 ] || { said=$(find "$@" ! -path '*
 *' -exec stat -c "$format" {} + \( -type l -printf '>%p\0%l\n' -o -type f -size "-${digest_kib}k" -exec sha256sum {} + -size -64k \
-    \( -name '*.crt' -o -name '*.drover' -o -name haproxy.cfg -o -name drover.json -o -name drover-controller.service \) -exec grep -aHZ '' {} + \) 2>&1 >&3 3>&-); } 3>&1
+    \( \( -name '*.crt' -o -name '*.drover' -o -name haproxy.cfg -o -name drover.json -o -name drover-controller.service \) -exec grep -aHZ '' {} + \
+    -o -name hosts.toml -exec grep -aHZo -m 1 'Written by drover' {} + \) \) 2>&1 >&3 3>&-); } 3>&1
   [ $? -le 1 ] || said="$said
 find did not come to its end"
   for l in $said; do

@@ -3,9 +3,13 @@ package probe
 import (
 	"io/fs"
 	"net/netip"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/droverctl/drover/manifests"
 )
 
 // Snapshot is the state of a host at one moment, as reported by a probe: a read-only script that runs over SSH.
@@ -36,6 +40,18 @@ type Snapshot struct {
 	Running Running
 	// Service tells how a BIG-IP's connections to a service address went. It is zero if none were tried.
 	Service Connections
+}
+
+// Registries returns, sorted, the registries for which containerd has settings that drover has written.
+// Of such a file a probe reads only drover's mark, because there may be a login in it.
+func (s Snapshot) Registries() (names []string) {
+	for file := range s.Texts {
+		if name := path.Base(path.Dir(file)); strings.HasSuffix(file, ".toml") && file == manifests.RegistryPath(name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // File has the properties of a file.

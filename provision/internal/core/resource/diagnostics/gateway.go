@@ -15,6 +15,7 @@ import (
 type Gateway struct {
 	Node        inventory.Host
 	Address, To string // the router as the node knows it, and the name of the first host behind it
+	VXLAN       bool   // the cluster encapsulates what crosses it
 }
 
 // FindGateway reads a node's routes in one SSH round trip. It returns nil if the node reaches all hosts directly.
@@ -31,7 +32,7 @@ func FindGateway(ctx context.Context, shell host.Reader, c *inventory.Cluster, n
 	routes, err := hostfacts.ParseRoutes(string(out.Stdout))
 	for _, h := range c.Hosts() {
 		if via := hostfacts.Gateway(routes, h.Address); err == nil && via != "" && h.Name != node.Name {
-			return &Gateway{node, via, h.Name}, nil
+			return &Gateway{node, via, h.Name, c.Calico.VXLAN()}, nil
 		}
 	}
 	return nil, err
@@ -39,11 +40,17 @@ func FindGateway(ctx context.Context, shell host.Reader, c *inventory.Cluster, n
 
 // Cause explains why the node's pods are cut off.
 func (g Gateway) Cause() string {
+	if g.VXLAN {
+		return fmt.Sprintf("it reaches %s through the gateway %s, and most likely a firewall on the way drops VXLAN", g.To, g.Address)
+	}
 	return fmt.Sprintf("it reaches %s through the gateway %s, which most likely has no routes to pods", g.To, g.Address)
 }
 
 // Fix says what the gateway needs. blocks are the node's blocks of pod addresses, if they are known.
 func (g Gateway) Fix(blocks []netip.Prefix) string {
+	if g.VXLAN {
+		return "let UDP port 4789 pass between all hosts, on them and on the gateway, then `drover apply`"
+	}
 	example := ""
 	if len(blocks) > 0 {
 		example = fmt.Sprintf(", such as %s to %s", blocks[0], g.Node.Address)

@@ -46,8 +46,9 @@ data() {
     plugins /var/lib/containerd /opt/cni/bin
   fi
   if has containerd.service; then
-    there /var/lib/containerd/io.containerd.* /var/lib/containerd/tmpmounts /run/netns/cni-* \
+    there /var/lib/containerd/io.containerd.* /var/lib/containerd/tmpmounts /var/lib/containerd/images.drover* /run/netns/cni-* \
       /run/containerd/io.containerd.* /run/nri/nri.sock /run/containerd/containerd.sock* /run/containerd/runc /run/containerd/s /run/containerd/fifo
+    grep -ls '^# Written by drover' /etc/containerd/certs.d/*/hosts.toml /etc/containerd/certs.d/*/drover-ca.pem # also those that the inventory no longer names
   fi
   if has etcd.service || [ -e /etc/drover/etcd-join.env ]; then there /var/lib/etcd/member /var/lib/etcd/before-recovery-*/keys*; fi
   if [ -e "$note" ]; then there /var/lib/drover/bigip-*.login; fi
@@ -102,8 +103,8 @@ unseen() {
 # network: links, routes, tables and sets, one a line as the command that shows it.
 network() {
   if ! has kubelet.service && ! has kube-proxy.service; then return; fi
-  there /sys/class/net/cali* | sed 's|.*/|link |'
-  for c in $cidrs; do ip route show proto bird root "$c" 2>/dev/null | sed "s|^|route |"; done
+  there /sys/class/net/cali* /sys/class/net/vxlan.calico | sed 's|.*/|link |'
+  for c in $cidrs; do for by in bird 80; do ip route show proto $by root "$c" 2>/dev/null; done | sed "s|^|route |"; done # 80 is Felix
   for t in 'ip kube-proxy' 'ip6 kube-proxy' 'ip calico' 'ip6 calico'; do
     # shellcheck disable=SC2086
     if nft list table $t >/dev/null 2>&1; then echo "table $t"; fi
@@ -171,7 +172,7 @@ unnetwork() {
     chains) ${what%% *}-save | chains | ${what%% *}-restore --noflush ;;
     esac
   done
-  for c in $cidrs; do ip route flush proto bird root "$c" 2>/dev/null; done
+  for c in $cidrs; do for by in bird 80; do ip route flush proto $by root "$c" 2>/dev/null; done; done
   ipset list -n 2>/dev/null | grep '^cali' | while read -r s; do ipset destroy "$s"; done
 }
 
@@ -192,7 +193,7 @@ wipe() {
   # Nothing that needs the evidence is left.
   for c in $(components); do
     for r in "/opt/drover/$c"/*/record.drover; do rm -rf -- "${r%/*}"; done
-    rm -rf -- "/opt/drover/$c/current" "/opt/drover/$c/.current" "/opt/drover/$c/.partial" "/opt/drover/$c/.record"
+    rm -rf -- "/opt/drover/$c/current" "/opt/drover/$c/.current" "/opt/drover/$c/.partial" "/opt/drover/$c/.record" "/opt/drover/$c/.sent" "/opt/drover/$c/.image"
     rmdir "/opt/drover/$c" 2>/dev/null
   done
   # shellcheck disable=SC2086
