@@ -28,7 +28,9 @@ func TestCompanyNetwork(t *testing.T) {
 	c.tells(t, "artifacts stage --auto-approve", 0)
 	c.tells(t, "artifacts stage --dry-run", 0)
 	c.Must(t, "cut", "mirror")
-	c.tells(t, "preflight", 0)
+	if r := c.drover(t, "preflight"); r.Code != 0 || strings.Contains(r.String(), "port-unreachable") {
+		t.Errorf("on staged hosts: %s", r)
+	}
 	c.bootstrap(t)
 	c.Must(t, "heal", "mirror")
 	c.kubectlIn(t, list(t, []any{deployment("web", 1, c.web(t))}), "apply", "-f", "-")

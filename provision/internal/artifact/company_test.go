@@ -211,6 +211,20 @@ func TestPinsOfABundleNeedNoMirror(t *testing.T) {
 	}
 }
 
+// See findings/registry-store-by-address.sh.
+func TestAStoreAtAPrivateAddress(t *testing.T) {
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v2/" {
+			http.Redirect(w, r, "http://10.0.0.9/layer", http.StatusTemporaryRedirect)
+		}
+	}))
+	defer srv.Close()
+	f := NewFetcher(&inventory.Cluster{TimeoutFactor: 1, Registries: []inventory.Registry{{Name: "quay.io", Mirror: srv.URL}}}, "")
+	if err := f.registryBlobs(t.Context(), ImageDownload(f.Cluster, nodeImage))(host.Digest(nil), false, io.Discard); !strings.Contains(fmt.Sprint(err), "by DNS names") {
+		t.Error(err)
+	}
+}
+
 func TestBundle(t *testing.T) {
 	co := newCompany(t)
 	var whole bytes.Buffer

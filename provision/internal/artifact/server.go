@@ -99,6 +99,8 @@ func (f *Failure) Fix() string {
 		return "check the path of " + cmp.Or(f.Registry.Mirror, f.Registry.Name) + "; `drover artifacts copy` puts the images there with their digests"
 	case f.Status == http.StatusNotFound:
 		return "check the version, and that there is a file at " + f.URL
+	case strings.Contains(f.Words, "private/link-local") || strings.Contains(f.Words, "private or link-local"): // go-containerregistry's rule
+		return "have the registry name its store and its token service by DNS names: drover follows it to no other private IP address"
 	case f.Status != 0:
 		return "try again later, or ask who runs that server"
 	}

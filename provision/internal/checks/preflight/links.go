@@ -100,9 +100,10 @@ func (l *links) listenerAt(h inventory.Host, at netip.AddrPort) Listener {
 	return Unknown
 }
 
-// isActiveDroverUnit reports whether a unit belongs to drover and is running or starting.
+// isActiveDroverUnit reports whether a unit belongs to drover, is running or starting, and may bind one of the cluster's
+// ports. containerd does not, and runs on a host that was staged.
 func isActiveDroverUnit(u hostfacts.Unit) bool {
-	return u.Ours && u.Active != "inactive" && u.Active != "failed"
+	return u.Ours && u.Name != manifests.ContainerdUnit && u.Active != "inactive" && u.Active != "failed"
 }
 
 // controlPlane adds the links to etcd and the API servers, and those from the masters to the kubelets.

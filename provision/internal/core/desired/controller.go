@@ -37,14 +37,16 @@ func (b *builder) controller(h inventory.Host) error {
 	for _, o := range b.network {
 		needs = append(needs, resource.ObjectID(o))
 	}
-	program := b.add(resource.Program{
-		Host: h.Name, Name: manifests.ControllerName, Unit: manifests.ControllerUnit, Binary: b.Controller, Verify: b.Verify, Needs: needs,
-	})
+	program := b.add(b.controllerProgram(h, needs))
 	// The program counts without its version, so that all versions of drover want the same unit.
 	inputs := slices.Concat(b.files(h, files), []plan.Item{{ID: program.ID}, config, b.sharedItem(h, pki.CANamed(pki.ClusterCA).Cert)},
 		b.certificates(h, pki.MasterCertificates(b.trustCluster(), pki.Host{Name: h.Name, Address: h.Address}), nil, manifests.ControllerName))
 	b.add(resource.Unit{Host: h.Name, Name: manifests.ControllerUnit, Inputs: inputs})
 	return nil
+}
+
+func (b *builder) controllerProgram(h inventory.Host, needs []plan.ID) resource.Program {
+	return resource.Program{Host: h.Name, Name: manifests.ControllerName, Unit: manifests.ControllerUnit, Binary: b.Controller, Verify: b.Verify, Needs: needs}
 }
 
 // OfController reports whether a resource on a host belongs to drover's own controller. The host's other

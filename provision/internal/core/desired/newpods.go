@@ -41,6 +41,9 @@ func keepRunning(ctx context.Context, api getter, set *unstructured.Unstructured
 			return nil, err
 		}
 	}
+	if set.GetName() == "calico-kube-controllers" {
+		return readySooner(set, live)
+	}
 	if kube.KeyOf(set) != CalicoNode() {
 		return set, nil
 	}
@@ -50,6 +53,29 @@ func keepRunning(ctx context.Context, api getter, set *unstructured.Unstructured
 		}
 	}
 	return trimCalicoNode(set, live)
+}
+
+// controllersPeriod is the period in seconds of the readiness probe of Calico's controllers. With the release's 10, they
+// are the last that a bootstrap waits for.
+const controllersPeriod = int64(2)
+
+// readySooner returns the Deployment of Calico's controllers with controllersPeriod, unless the live one was made without it.
+func readySooner(set, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	probe := func(container any) map[string]any {
+		c, _ := container.(map[string]any)
+		p, _ := c["readinessProbe"].(map[string]any)
+		return p
+	}
+	if live != nil && !slices.ContainsFunc(containers(live, "containers"), func(c any) bool { return probe(c)["periodSeconds"] == controllersPeriod }) {
+		return set, nil
+	}
+	set, main := set.DeepCopy(), containers(set, "containers")
+	for _, c := range main {
+		if p := probe(c); p != nil {
+			p["periodSeconds"] = controllersPeriod
+		}
+	}
+	return set, unstructured.SetNestedSlice(set.Object, main, podSpec("containers")...)
 }
 
 // PinsCalico reports whether a run may pin the data plane of a calico-node that runs. A host that is down would stop its

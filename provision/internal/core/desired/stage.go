@@ -45,6 +45,9 @@ func (in Inputs) Staged(ahead *inventory.Cluster, images []string, member func(n
 			return resource.Set{}, fmt.Errorf("%s: %w", h.Name, err)
 		}
 		b.releases(h, releases(b.Cluster, h), "kubelet", "kube-proxy", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+		if h.Role == inventory.RoleMaster && b.Controller.Path != "" {
+			b.add(b.controllerProgram(h, b.forReleases))
+		}
 		pinned.Names, pinned.Needs = b.images, []plan.ID{resource.UnitID(h.Name, manifests.ContainerdUnit)}
 		b.add(pinned)
 	}
