@@ -167,10 +167,11 @@ func TestUnitsAreRead(t *testing.T) {
 	dir := t.TempDir()
 	argv := []string{bin, "verify", "--man=no"}
 	for name, c := range sets {
-		if strings.HasPrefix(name, "lab-") || name == "host" {
+		f := files(t, c)[0]
+		// The lab's sets repeat units. The host's files and those of registries have none.
+		if strings.HasPrefix(name, "lab-") || !strings.HasPrefix(f.Path, "/etc/systemd/") {
 			continue
 		}
-		f := files(t, c)[0]
 		// systemd checks that the programs exist, which are not installed here.
 		text := installed.ReplaceAll(f.At(ip("10.90.0.11")).Content, []byte("/bin/true"))
 		file := filepath.Join(dir, filepath.Base(f.Path))
