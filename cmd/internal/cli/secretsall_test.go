@@ -142,38 +142,59 @@ func TestNoSecretLeavesItsWay(t *testing.T) {
 	}
 	archive := filepath.Join(t.TempDir(), "support.tar.gz")
 	told := map[string]string{} // what each verb said
-	for n, args := range [][]string{
+	run := func(commands [][]string) {
+		for _, args := range commands {
+			var out, errs bytes.Buffer
+			c := f.drover(t, args...)
+			c.Stdout, c.Stderr = &out, &errs
+			_ = c.Run() // no cluster comes up on fakes
+			told[fmt.Sprintf("%d %s", len(told), strings.Join(args, " "))] = out.String() + errs.String()
+		}
+	}
+	secrets := func() (h redacttest.Hunt) {
+		h.Add("the sudo password", sudoSecret)
+		h.Add("the password of f5-a", bgpSecret)
+		for _, m := range machines {
+			for _, op := range m.Ops() {
+				for i, secret := range secretsIn(written(t, op)) {
+					h.Add(fmt.Sprintf("secret %d of operation %d on %s", i, op.N, m.Name()), secret)
+				}
+			}
+		}
+		return h
+	}
+	run([][]string{
 		{"validate"}, {"inventory", "show", "-o", "json"}, {"inventory", "show"}, {"facts", "-o", "json"}, {"preflight", "-o", "json"}, {"capacity", "-o", "json"},
 		{"plan", "--out", filepath.Join(f.home, "plan.json")}, {"plan", "-o", "json"}, {"bgp", "render", "f5-a"},
 		{"--log-format", "json", "apply", filepath.Join(f.home, "plan.json")},
-		{"apply", "--auto-approve"}, {"plan", "-o", "json"}, {"status"}, {"status", "-o", "json"}, {"bgp", "status", "-o", "json"},
+	})
+	// A host's first failure stops it, so the order of its steps decides how many secrets one run writes.
+	const enough = 150
+	for range 4 {
+		run([][]string{{"apply", "--auto-approve"}})
+		if h := secrets(); h.Size() >= enough {
+			break
+		}
+	}
+	run([][]string{
+		{"plan", "-o", "json"}, {"status"}, {"status", "-o", "json"}, {"bgp", "status", "-o", "json"},
 		{"support", "kube-node-1", "--out", archive},
 		{"kubeconfig", "-", "--emergency"}, {"reset", "--confirm", "one", "--with-workloads"},
-	} {
-		var out, errs bytes.Buffer
-		c := f.drover(t, args...)
-		c.Stdout, c.Stderr = &out, &errs
-		_ = c.Run() // no cluster comes up on fakes
-		told[fmt.Sprintf("%d %s", n, strings.Join(args, " "))] = out.String() + errs.String()
-	}
+	})
 	for name, text := range redacttest.Unpack(t, archive) {
 		told["support: "+name] = text
 	}
 	if n := strings.Count(told["support: journals/kube-master-1/etcd.log"], "***"); n < 6 {
 		t.Errorf("only %d secrets were taken out of a journal", n)
 	}
-	var h redacttest.Hunt
-	h.Add("the sudo password", sudoSecret)
-	h.Add("the password of f5-a", bgpSecret)
-	for _, m := range machines {
-		for _, op := range m.Ops() {
-			for i, secret := range secretsIn(written(t, op)) {
-				h.Add(fmt.Sprintf("secret %d of operation %d on %s", i, op.N, m.Name()), secret)
+	h := secrets()
+	if h.Size() < enough {
+		t.Errorf("%d forms to search for: the runs made too few secrets", h.Size())
+		for verb, text := range told {
+			if strings.Contains(verb, "apply") {
+				t.Logf("%s:\n%s", verb, text)
 			}
 		}
-	}
-	if h.Size() < 150 {
-		t.Errorf("%d forms to search for: the run made too few secrets", h.Size())
 	}
 	sent := func(op hosttest.Op) bool { return op.Argv[0] == "imish" && bytes.Contains(op.Stdin, []byte(bgpSecret)) }
 	if !slices.ContainsFunc(machines[2].Ops(), sent) {
